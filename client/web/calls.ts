@@ -1,4 +1,4 @@
-// What each POST takes and returns. The routes that are spelled out here have no protobuf messages; see cluster/src/web.
+// What each POST takes and returns. The routes that are spelled out here have no protobuf messages; see cluster/web/src.
 
 import type { Person, RoomState } from './api.js';
 import type { Account, Invite, Preview, RoomSummary, TimedEntry } from './types.js';

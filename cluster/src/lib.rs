@@ -10,7 +10,7 @@
 //! ```
 //!
 //! [`node`] wires these parts together, and is the only module that knows all of them. What a command or an event
-//! *means* is not in here: `jam_proto` judges and folds, on nodes and clients alike.
+//! *means* is not in here: `jam_proto` validates and applies them, on nodes and clients alike.
 //!
 //! The binary `jamd` reads its flags and calls [`node::run`], and so does a simulation, with a
 //! [`World`](jam_world::World) that it makes up:
@@ -34,53 +34,24 @@
 //! # }
 //! ```
 //!
-//! # Layers
+//! # Crates
 //!
-//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
+//! This crate has the wiring and the released paths. The parts are in internal crates, each of which depends only on those below it.
 //!
-//! | Layer | Job |
+//! | Crate | Job |
 //! | --- | --- |
-//! | `node` | Starts and stops a node, and wires its parts together |
-//! | `subsonic` | The OpenSubsonic API at `/rest` |
-//! | `web` | The web page and its API |
-//! | `api` | gRPC services, HTTP routes and admission |
-//! | `config` | Flags, certificates and allowed origins |
-//! | `server` | Accepts connections and limits what each may use |
-//! | `listening` | The speakers of accounts, plays and reports |
-//! | `library` | Music folders, search, and queueing from the catalog |
-//! | `songs` | Songs on disk: ingest, replication, segments, transcoding and retention |
-//! | `people` | Logins, tokens, passwords and their rate limits |
-//! | `rooms` | What a node does for rooms: event streams, rate limits, the idle pause and expiry |
-//! | `time` | Shared time, who is listening, and the runner of the leader's jobs |
-//! | `group` | The Raft group as the rest of a node sees it: formation, proposals and forwarding |
-//! | `raft` | The adapters for openraft: log store, state machine and transport |
-//! | `net` | Connections to peers, their credentials, and budgets for large responses |
-//! | `metrics` | Prometheus metrics and labels for logs |
-//! | `disk` | The data folder: its identity, free space and temporary files |
-//! | `task` | Building blocks for asynchronous work: CPU accounting, batching, fairness and request ids |
-//! | `error` | The errors that clients see, over gRPC and HTTP |
+//! | `jam-web` | The web app and its API |
+//! | `jam-api` | Flags, listening ports, admission, the core gRPC services and the Subsonic API |
+//! | `jam-features` | The library, playlists, parties and personal listening |
+//! | `jam-songs` | Songs on disk: ingest, replication, segments, transcoding and retention |
+//! | `jam-people` | Logins, tokens, passwords and their rate limits |
+//! | `jam-engine` | Raft, shared time, and the event streams of rooms |
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
-pub mod api;
 mod compat;
-pub mod config;
-pub mod disk;
-pub mod error;
-pub mod group;
-mod library;
-mod listening;
-pub mod metrics;
-pub mod net;
+mod exports;
 pub mod node;
-pub mod people;
-pub mod raft;
-mod rooms;
-pub mod server;
-pub mod songs;
-mod subsonic;
-mod task;
-pub mod time;
-pub mod web;
 
 #[doc(hidden)]
 pub use compat::*;
+pub use exports::*;

@@ -34,6 +34,15 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use futures_util::future::{BoxFuture, FutureExt, TryFutureExt};
+use jam_api::config::certificates::Certificates;
+use jam_api::config::{Config, Startup};
+use jam_engine::disk::space;
+use jam_engine::group::formation::GroupConfig;
+use jam_engine::group::shard::Group;
+use jam_engine::net::credential::Credential;
+use jam_engine::net::send_budget::Lines;
+use jam_engine::raft::addresses::Addresses;
+use jam_engine::raft::handle::Levels;
 use jam_world::system::{Signal, interrupts, terminations};
 use jam_world::{LostLines, World};
 use tokio::sync::watch;
@@ -41,18 +50,9 @@ use tokio::task::{JoinError, JoinSet};
 
 use self::managed::ManagedNode;
 use self::parts::Parts;
-use crate::config::certificates::Certificates;
-use crate::config::{Config, Startup};
-use crate::disk::space;
-use crate::group::formation::GroupConfig;
-use crate::group::shard::Group;
-use crate::net::credential::Credential;
-use crate::net::send_budget::Lines;
 use crate::node::observer::NodeObserver;
 use crate::node::ports::Doors;
 use crate::node::routing::Served;
-use crate::raft::addresses::Addresses;
-use crate::raft::handle::Levels;
 
 /// What is under way when the node stops gets this long to end.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(1500);

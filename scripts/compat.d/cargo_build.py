@@ -1,6 +1,7 @@
 """The artifacts of a finished cargo build."""
 
 import json
+import re
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
@@ -19,6 +20,7 @@ class Build:
         built.sort(key=lambda m: (m["profile"]["opt_level"], len(m["features"])))
         self.libraries = {m["package_id"]: m for m in built if {"lib", "rlib", "proc-macro"} & set(m["target"]["kind"])}
         self.own = {m["target"]["name"]: m for m in self.libraries.values() if m["target"]["name"].startswith("jam_")}
+        self.released = [name for name, library in self.own.items() if not is_internal(library)]
         jamd = next(m for m in built if m["target"]["name"] == "jamd")
         self.programs = Path(jamd["executable"]).parent
 
@@ -31,3 +33,9 @@ class Build:
             f"-Ldependency={self.programs / 'deps'}",
             *(f"--extern={name}={m['filenames'][0]}" for name, m in externs.items()),
         ]
+
+
+def is_internal(library: Json) -> bool:
+    """Whether a package is marked as no interface for other programs."""
+    manifest = Path(library["manifest_path"]).read_text()
+    return re.search(r"(?m)^internal = true$", manifest) is not None

@@ -9,9 +9,10 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
-from functools import cache
+from collections.abc import Callable, Iterator
+from functools import cache, partial
 from pathlib import Path
+from typing import NamedTuple
 
 from cargo_build import Build, Json
 
@@ -25,6 +26,17 @@ PROBES = {
 }
 # The path was resolved, but the probe leaves its type parameters open.
 NEEDS_ANNOTATIONS = {"E0282", "E0283", "E0284", "E0790"}
+INTERNAL_MEMBERS = Path(__file__).with_name("internal_members.txt")
+
+# Documents the crate of this name.
+Load = Callable[[str], Json]
+
+
+class Internal(NamedTuple):
+    """The crates whose items count only where a released crate exports them."""
+
+    load: Load
+    names: set[str]
 
 
 def missing(build: Build, entries: list[str]) -> list[str]:
@@ -55,8 +67,13 @@ def unresolved(build: Build, entries: list[str]) -> list[str]:
 
 
 def record(build: Build) -> set[str]:
-    crates = {name: document(build, name) for name in build.own}
-    return {entry for name, crate in crates.items() for entry in walk(crate, crate["index"][str(crate["root"])], name)}
+    load = cache(partial(document, build))
+    internal = Internal(load, set(build.own) - set(build.released))
+    entries: set[str] = set()
+    for name in build.released:
+        crate = load(name)
+        entries.update(walk(internal, crate, crate["index"][str(crate["root"])], name))
+    return entries
 
 
 @cache
@@ -67,19 +84,35 @@ def dependencies() -> dict[str, list[Json]]:
 
 def hide_raft_handle(tree: Path) -> None:
     """Rustdoc 1.95 panics when it derives this type's auto traits. It derives none for a hidden type."""
-    file = tree / "cluster/src/raft/handle.rs"
+    file = tree / "cluster/engine/src/raft/handle.rs"
     file.write_text(file.read_text().replace("\npub struct Handle<", "\n#[doc(hidden)] pub struct Handle<"))
 
 
 def document(build: Build, name: str) -> Json:
     library = build.own[name]
-    if name != "jam_cluster":
-        return rustdoc(build, library, library["target"]["src_path"])
     with tempfile.TemporaryDirectory() as copy:
-        for folder in ("cluster/src", "client/web"):
-            shutil.copytree(folder, Path(copy, folder))
-        hide_raft_handle(Path(copy))
-        return rustdoc(build, library, f"{copy}/cluster/src/lib.rs")
+        source = library["target"]["src_path"]
+        if name == "jam_engine":
+            shutil.copytree("cluster/engine/src", Path(copy, "cluster/engine/src"))
+            hide_raft_handle(Path(copy))
+            source = f"{copy}/cluster/engine/src/lib.rs"
+        crate = rustdoc(build, library, source)
+    strip_members(crate, name, set(INTERNAL_MEMBERS.read_text().splitlines()))
+    return crate
+
+
+def strip_members(crate: Json, name: str, exempt: set[str]) -> None:
+    """Makes the methods and fields that are listed as `CRATE::TYPE::MEMBER` look private."""
+    for owner in [it for it in crate["index"].values() if {"struct", "enum"} & set(it["inner"])]:
+        (inner,) = owner["inner"].values()
+        blocks = [it["inner"]["impl"] for it in items(crate, inner["impls"])]
+        methods = [method for block in blocks if not block["trait"] for method in block["items"]]
+        plain = inner["kind"].get("plain", {}) if isinstance(inner.get("kind"), dict) else {}
+        for member in items(crate, [*methods, *plain.get("fields", [])]):
+            if f"{name}::{owner['name']}::{member['name']}" in exempt:
+                del crate["index"][str(member["id"])]
+                if "struct_field" in member["inner"]:
+                    plain["has_stripped_fields"] = True
 
 
 def rustdoc(build: Build, library: Json, source: str) -> Json:
@@ -108,16 +141,16 @@ def name_of(item: Json) -> str:
     return f"r#{name}" if name in ("move", "type", "loop", "for", "in", "use") else name
 
 
-def walk(crate: Json, item: Json, path: str) -> Iterator[str]:
+def walk(internal: Internal, crate: Json, item: Json, path: str) -> Iterator[str]:
     """The entries of an item that is reachable at `path`, and of everything in it."""
     yield f"rust-item {path}"
     ((kind, inner),) = item["inner"].items()
     if kind == "module":
         for child in items(crate, inner["items"]):
             if use := child["inner"].get("use"):
-                yield from reexport(crate, use, path)
+                yield from reexport(internal, crate, use, path)
             else:
-                yield from walk(crate, child, f"{path}::{name_of(child)}")
+                yield from walk(internal, crate, child, f"{path}::{name_of(child)}")
     elif kind == "trait":
         for member in items(crate, inner["items"]):
             probe = "rust-trait-type" if "assoc_type" in member["inner"] else "rust-member"
@@ -126,7 +159,7 @@ def walk(crate: Json, item: Json, path: str) -> Iterator[str]:
         yield from (f"rust-variant-field {path} {it}" for it in fields(crate, inner))
     elif kind in ("struct", "enum"):
         for variant in items(crate, inner.get("variants", [])):
-            yield from walk(crate, variant, f"{path}::{name_of(variant)}")
+            yield from walk(internal, crate, variant, f"{path}::{name_of(variant)}")
         holes = ["_" for it in inner["generics"]["params"] if "lifetime" not in it["kind"]]
         typed = f"{path}<{','.join(holes)}>" if holes else path
         yield from (f"rust-field {typed} {it}" for it in fields(crate, inner))
@@ -135,12 +168,22 @@ def walk(crate: Json, item: Json, path: str) -> Iterator[str]:
             yield from (f"rust-member {path} {name_of(it)}" for it in members)
 
 
-def reexport(crate: Json, use: Json, module: str) -> Iterator[str]:
+def reexport(internal: Internal, crate: Json, use: Json, module: str) -> Iterator[str]:
     path = module if use["is_glob"] else f"{module}::{name_of(use)}"
     yield f"rust-item {path}"
-    # The members of another crate's item are recorded with that crate.
-    for item in items(crate, [use["id"]]):
-        yield from walk(crate, item, path)
+    ids = [use["id"]]
+    named = crate["paths"].get(str(use["id"]))
+    # The members of an item from another released crate are recorded with that crate.
+    if named and named["crate_id"] and named["path"][0] in internal.names:
+        crate = internal.load(named["path"][0])
+        ids = ids_of(crate, named)
+    for item in items(crate, ids):
+        yield from walk(internal, crate, item, path)
+
+
+def ids_of(crate: Json, named: Json) -> list[int | None]:
+    """The ids that a crate has for an entry of another crate's table of paths."""
+    return [key for key, it in crate["paths"].items() if (it["kind"], it["path"]) == (named["kind"], named["path"])]
 
 
 def fields(crate: Json, inner: Json) -> list[str]:

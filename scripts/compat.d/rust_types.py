@@ -3,10 +3,10 @@
 Types are compared as they are written, apart from their modules, `Self` and the names of parameters.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 from cargo_build import Json
-from rust_paths import items
+from rust_paths import Load, ids_of, items
 
 # The enums of jam-proto that are sent or stored. They grow with the protocol, so they count as non-exhaustive.
 PROTOCOL_ENUMS = {
@@ -25,8 +25,6 @@ UNLABELLED = {"resolved_path", "primitive", "generic", "type", "args", "angle_br
 
 # A public path, and something about it that outside code may rely on.
 Fact = tuple[str, str]
-# Documents the crate of this name.
-Load = Callable[[str], Json]
 
 
 def facts(load: Load, name: str) -> set[Fact]:
@@ -66,7 +64,7 @@ def reexport(load: Load, crate: Json, use: Json, module: str) -> Iterator[Fact]:
     ids, named = [use["id"]], crate["paths"].get(str(use["id"]))
     if named and named["crate_id"] and named["path"][0].startswith("jam_"):
         crate = load(named["path"][0])
-        ids = [key for key, it in crate["paths"].items() if (it["kind"], it["path"]) == (named["kind"], named["path"])]
+        ids = ids_of(crate, named)
     for item in items(crate, ids):
         yield from walk(load, crate, item, module if use["is_glob"] else f"{module}::{use['name']}")
 

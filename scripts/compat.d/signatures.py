@@ -26,7 +26,7 @@ def facts(build: Build, crates: Iterable[str]) -> set[Fact]:
 
 
 def record(build: Build, file: Path) -> None:
-    groups = groupby(sorted(facts(build, build.own)), key=lambda fact: fact[0])
+    groups = groupby(sorted(facts(build, build.released)), key=lambda fact: fact[0])
     lines = ["\t".join([path, *(text for _, text in group)]) for path, group in groups]
     file.write_text("\n".join([rustdoc_version(), *lines]) + "\n")
 
@@ -41,11 +41,11 @@ def changes(released: set[Fact], current: set[Fact]) -> list[str]:
 
 def check(build: Build, files: list[Path], packages: list[str]) -> None:
     crates = {name.replace("-", "_") for name in packages}
-    if unknown := crates - set(build.own):
-        sys.exit(f"compat: there is no crate {min(unknown)}; choose from {', '.join(sorted(build.own))}")
+    if unknown := crates - set(build.released):
+        sys.exit(f"compat: there is no crate {min(unknown)}; choose from {', '.join(sorted(build.released))}")
     if not files:
         sys.exit("compat: no release has recorded signatures")
-    current = facts(build, crates or build.own)
+    current = facts(build, crates or build.released)
     for file in files:
         release, (version, *lines) = file.parent.name, file.read_text().splitlines()
         rows = [line.split("\t") for line in lines]

@@ -10,6 +10,9 @@ use instant_acme::{
     Account, AccountBuilder, AuthorizationStatus, ChallengeType, Identifier, NewAccount, NewOrder,
     Order, OrderStatus, Problem, RetryPolicy,
 };
+use jam_api::config::certificates::Certificates;
+use jam_api::config::domain::Domain;
+use jam_api::config::node_file::{load, save, save_json};
 use jam_certs::{Contents, Pair, provider};
 use jam_link::tls::Acceptor;
 use jam_world::World;
@@ -19,10 +22,6 @@ use rustls::pki_types::PrivateKeyDer;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-
-use crate::config::certificates::Certificates;
-use crate::config::domain::Domain;
-use crate::config::node_file::{load, save, save_json};
 
 const CHALLENGE_PROTOCOL: &[u8] = b"acme-tls/1";
 /// Doubled after each failure, because CAs limit failed validations.

@@ -3,18 +3,17 @@
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
+use jam_engine::group::shard::Group;
+use jam_engine::metrics::Metrics;
+use jam_engine::raft::observer::{AppliedEntry, ApplyObserver, SongChange};
+use jam_engine::rooms::watch::WatchHub;
+use jam_engine::time::clock::NodeClock;
+use jam_engine::time::presence::Presence;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::shard::Shard;
+use jam_songs::blobs::Blobs;
 use tokio::sync::watch;
 use tokio::time::Instant;
-
-use crate::group::shard::Group;
-use crate::metrics::Metrics;
-use crate::raft::observer::{AppliedEntry, ApplyObserver, SongChange};
-use crate::rooms::watch::WatchHub;
-use crate::songs::blobs::Blobs;
-use crate::time::clock::NodeClock;
-use crate::time::presence::Presence;
 
 /// Hears what is applied, for those who watch, for the songs and for the clock.
 pub struct Applied {

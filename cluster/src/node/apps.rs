@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use axum::Router;
+use jam_api::services::app_passwords::AppPasswords;
+use jam_api::services::relay::RelayService;
+use jam_features::library::changes::Changes;
+use jam_features::library::sources::Sources;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::app_keys_server::AppKeysServer;
 use jam_proto::wire::v1::app_passwords_server::{AppPasswords as _, AppPasswordsServer};
+use jam_web::json::JsonRoutes;
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
-use crate::api::app_passwords::AppPasswords;
-use crate::api::relay::RelayService;
-use crate::library::changes::Changes;
-use crate::library::sources::Sources;
-use crate::web::json::JsonRoutes;
 
 impl Parts {
     pub(super) fn open_apps(

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use jam_features::library::changes::Changes;
+use jam_features::listening::bridges::BridgesService;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::bridge_relay_server::BridgeRelayServer;
 use jam_proto::wire::v1::bridges_server::{Bridges, BridgesServer};
+use jam_web::json::JsonRoutes;
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
-use crate::library::changes::Changes;
-use crate::listening::bridges::BridgesService;
-use crate::web::json::JsonRoutes;
 
 impl Parts {
     /// Returns the routes for the page.

@@ -3,6 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
+use jam_api::config::managed::Managed;
+use jam_api::config::node_file::{FOUNDER, NodeFile};
+use jam_api::services::enrollment::issuer::{FOUNDER_NAME, PROTOCOL};
 use jam_link::tls::{Connector, Trust};
 use jam_link::{Address, Options, connect};
 use jam_proto::error_code::ErrorCode;
@@ -11,10 +14,6 @@ use jam_proto::wire::peer::v1::enrollment_client::EnrollmentClient;
 use jam_proto::wire::peer::v1::{EnrollReply, EnrollRequest};
 use jam_world::World;
 use tokio::time::{Instant, sleep, timeout};
-
-use crate::api::enrollment::issuer::{FOUNDER_NAME, PROTOCOL};
-use crate::config::managed::Managed;
-use crate::config::node_file::{FOUNDER, NodeFile};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// For a founder that is starting, or waits for an election.

@@ -3,14 +3,13 @@
 use std::future::ready;
 
 use anyhow::Context;
+use jam_api::config::legacy::LegacyMode;
+use jam_engine::disk::space::{DiskRoom, make_room_to_start};
+use jam_engine::disk::wait::DiskWait;
+use jam_engine::group::formation::{GroupConfig, Local};
+use jam_engine::time::saver::ClockSaver;
+use jam_songs::blobs::Store;
 use jam_world::World;
-
-use crate::config::legacy::LegacyMode;
-use crate::disk::space::{DiskRoom, make_room_to_start};
-use crate::disk::wait::DiskWait;
-use crate::group::formation::{GroupConfig, Local};
-use crate::songs::blobs::Store;
-use crate::time::saver::ClockSaver;
 
 /// Opens the folder and its saved clock, and checks that its songs can be listed. Waits for a disk that is full or fails.
 pub async fn open(

@@ -1,11 +1,10 @@
 //! What must hold for any input to the node's private parsers. The fuzz targets call these checks.
 
+use jam_engine::error::api_error::ApiError;
+use jam_features::library::catalog::Query;
+use jam_people::parse_code;
 use jam_proto::wire::v1::BrowseRequest;
 use prost::Message;
-
-use crate::error::api_error::ApiError;
-use crate::library::catalog::Query;
-use crate::people::parse_code;
 
 /// An encoded `BrowseRequest` is refused as invalid, or is within the limits.
 pub fn list_query(bytes: &[u8]) {

@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
+use jam_engine::group::drain::Intake;
+use jam_engine::group::forward::Forwarder;
+use jam_engine::group::shard::Group;
+use jam_people::Directory;
+use jam_songs::blobs::Blobs;
+use jam_songs::segments::Segments;
 use tokio::sync::watch;
-
-use crate::group::drain::Intake;
-use crate::group::forward::Forwarder;
-use crate::group::shard::Group;
-use crate::people::Directory;
-use crate::songs::blobs::Blobs;
-use crate::songs::segments::Segments;
 
 /// What the services are made from.
 pub(super) struct Joined<'a> {

@@ -4,6 +4,22 @@ use std::io;
 use std::sync::Arc;
 
 use axum::Router;
+use jam_api::services::accounts::AccountsService;
+use jam_api::services::export::ExportService;
+use jam_api::services::library::LibraryService;
+use jam_api::services::rooms::RoomsService;
+use jam_api::services::sources::SourcesService;
+use jam_api::subsonic;
+use jam_features::library::budget::Copies;
+use jam_features::library::catalog::CatalogService;
+use jam_features::library::changes::Changes;
+use jam_features::library::members::Members;
+use jam_features::library::order::OrderService;
+use jam_features::library::order::fill::FillOrders;
+use jam_features::library::queueing::Queueing;
+use jam_features::library::radio::Recommender;
+use jam_features::library::refill::RefillCursors;
+use jam_features::listening::podcasts::PodcastsService;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::SearchRequest;
 use jam_proto::wire::v1::browse_server::{Browse, BrowseServer};
@@ -11,28 +27,12 @@ use jam_proto::wire::v1::catalog_server::{Catalog, CatalogServer};
 use jam_proto::wire::v1::data_export_server::{DataExport, DataExportServer};
 use jam_proto::wire::v1::library_server::{Library, LibraryServer};
 use jam_proto::wire::v1::order_server::{Order, OrderServer};
+use jam_web::json::JsonRoutes;
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
 use super::joined::Joined;
-use crate::api::accounts::AccountsService;
-use crate::api::export::ExportService;
-use crate::api::library::LibraryService;
-use crate::api::rooms::RoomsService;
-use crate::api::sources::SourcesService;
-use crate::library::budget::Copies;
-use crate::library::catalog::CatalogService;
-use crate::library::changes::Changes;
-use crate::library::members::Members;
-use crate::library::order::OrderService;
-use crate::library::order::fill::FillOrders;
-use crate::library::queueing::Queueing;
-use crate::library::radio::Recommender;
-use crate::library::refill::RefillCursors;
-use crate::listening::podcasts::PodcastsService;
-use crate::subsonic;
-use crate::web::json::JsonRoutes;
 
 /// The routes that the services add to.
 #[derive(Default)]

@@ -2,23 +2,23 @@
 
 use std::sync::Arc;
 
+use jam_features::library::changes::Changes;
+use jam_features::listening::heartbeats::{DropDeadSpeakers, Liveness};
+use jam_features::listening::offline::OfflineService;
+use jam_features::listening::plays::PlaysService;
+use jam_features::listening::retention::FoldOldPlays;
+use jam_features::listening::speakers::SpeakersService;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::heartbeats_server::HeartbeatsServer;
 use jam_proto::wire::v1::offline_server::{Offline, OfflineServer};
 use jam_proto::wire::v1::plays_server::{Plays, PlaysServer};
 use jam_proto::wire::v1::speakers_server::{Speakers, SpeakersServer};
+use jam_songs::blobs::Blobs;
+use jam_web::json::JsonRoutes;
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
-use crate::library::changes::Changes;
-use crate::listening::heartbeats::{DropDeadSpeakers, Liveness};
-use crate::listening::offline::OfflineService;
-use crate::listening::plays::PlaysService;
-use crate::listening::retention::FoldOldPlays;
-use crate::listening::speakers::SpeakersService;
-use crate::songs::blobs::Blobs;
-use crate::web::json::JsonRoutes;
 
 impl Parts {
     /// Returns the service for plays, and the routes for the page.

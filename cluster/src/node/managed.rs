@@ -10,7 +10,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use jam_api::config::Config;
+use jam_api::config::certificates::Certificates;
+use jam_api::config::managed::{Managed, loopback};
+use jam_api::config::node_file::{CA, FOUNDER, IDENTITY, NODE, NodeFile, load, save};
+use jam_api::services::enrollment::Setup;
+use jam_api::services::enrollment::issuer::{Issuer, LIFETIME};
 use jam_certs::Pair;
+use jam_engine::disk::identity::{FolderError, LOCK};
+use jam_engine::group::shard::Group;
+use jam_engine::group::unique::evidence::Unfit;
+use jam_engine::raft::addresses::Addresses;
+use jam_engine::task::poll;
 use jam_proto::limits::PLACE_MAX;
 use jam_proto::wire::log::v1::Machine;
 use jam_world::{World, make_lasting_folder};
@@ -19,17 +30,6 @@ use tokio::time::Instant;
 
 use self::neighbors::Neighbors;
 use super::enroll::enroll;
-use crate::api::enrollment::Setup;
-use crate::api::enrollment::issuer::{Issuer, LIFETIME};
-use crate::config::Config;
-use crate::config::certificates::Certificates;
-use crate::config::managed::{Managed, loopback};
-use crate::config::node_file::{CA, FOUNDER, IDENTITY, NODE, NodeFile, load, save};
-use crate::disk::identity::{FolderError, LOCK};
-use crate::group::shard::Group;
-use crate::group::unique::evidence::Unfit;
-use crate::raft::addresses::Addresses;
-use crate::task::poll;
 
 /// Renewing early leaves a cluster eleven months after it last saw its founder.
 const RENEW_AFTER: Duration = Duration::from_secs(30 * 24 * 3600);

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use jam_engine::group::shard::Group;
+use jam_engine::raft::observer::{AppliedEntry, ApplyObserver};
+use jam_engine::time::clock::NodeClock;
 use jam_proto::shard::Shard;
 
-use crate::group::shard::Group;
-pub use crate::people::claim::OnClaim;
-use crate::raft::observer::{AppliedEntry, ApplyObserver};
-use crate::time::clock::NodeClock;
+pub use jam_people::claim::OnClaim;
 
 /// Called once, when the node serves everybody.
 pub type OnStart = Arc<dyn Fn(&Group, &Arc<NodeClock>) + Send + Sync>;

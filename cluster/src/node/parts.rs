@@ -5,7 +5,44 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::Context;
+use jam_api::config::certificates::Certificates;
+use jam_api::config::oidc::Oidc;
+use jam_api::config::origins::WebOrigins;
+use jam_api::config::{BackupSchedule, Config};
+use jam_api::services::enrollment::Setup;
+use jam_api::services::failover::FailoverService;
+use jam_engine::group::formation::Local;
+use jam_engine::group::forward::Forwarder;
+use jam_engine::group::leader_changes::LeaderChanges;
+use jam_engine::group::shard::Group;
+use jam_engine::metrics::Metrics;
+use jam_engine::net::credential::{Credential, PeerTokens};
+use jam_engine::net::peers::NodeChannels;
+use jam_engine::net::send_budget::Lines;
+use jam_engine::rooms::expiry::{ExpireRooms, Expiry};
+use jam_engine::rooms::idle_pause::PauseIdleRooms;
+use jam_engine::rooms::slow_clients::drop_slow;
+use jam_engine::rooms::watch::WatchHub;
+use jam_engine::task::on_runtime;
+use jam_engine::time::clock::NodeClock;
+use jam_engine::time::follow::Follower;
+use jam_engine::time::leader_jobs::Leader;
+use jam_engine::time::leadership::open_leaderships;
+use jam_engine::time::leadership_log::log_leadership;
+use jam_engine::time::marks::MarkTime;
+use jam_engine::time::presence::Presence;
+use jam_engine::time::saver::ClockSaver;
+use jam_engine::time::voters::Voters;
+use jam_features::library::sources::MusicFolder;
+use jam_people::Directory;
 use jam_proto::wire::log::v1::Machine;
+use jam_songs::blobs::{Blobs, Mirror, MirrorStore, MirrorTiming, Pace};
+use jam_songs::context::{SongCluster, confirm_for_commands};
+use jam_songs::lost::MarkLostSongs;
+use jam_songs::packs::PackStore;
+use jam_songs::retention::ForgetUnused;
+use jam_songs::segments::Segments;
+use jam_songs::transcode::{MakeRenditions, Rendering};
 use jam_store::StoreUrl;
 use jam_world::{LostLines, World};
 use tokio::runtime::Handle;
@@ -15,45 +52,8 @@ use tokio::task::JoinSet;
 use super::applied::Applied;
 use super::joined::Joined;
 use super::stamps::LeaderStamps;
-use crate::api::enrollment::Setup;
-use crate::api::failover::FailoverService;
-use crate::config::certificates::Certificates;
-use crate::config::oidc::Oidc;
-use crate::config::origins::WebOrigins;
-use crate::config::{BackupSchedule, Config};
-use crate::group::formation::Local;
-use crate::group::forward::Forwarder;
-use crate::group::leader_changes::LeaderChanges;
-use crate::group::shard::Group;
-use crate::library::sources::MusicFolder;
-use crate::metrics::Metrics;
-use crate::net::credential::{Credential, PeerTokens};
-use crate::net::peers::NodeChannels;
-use crate::net::send_budget::Lines;
 use crate::node::observer::NodeObserver;
 use crate::node::routing::Served;
-use crate::people::{self, Directory};
-use crate::rooms::expiry::{ExpireRooms, Expiry};
-use crate::rooms::idle_pause::PauseIdleRooms;
-use crate::rooms::slow_clients::drop_slow;
-use crate::rooms::watch::WatchHub;
-use crate::songs::blobs::{Blobs, Mirror, MirrorStore, MirrorTiming, Pace};
-use crate::songs::context::{SongCluster, confirm_for_commands};
-use crate::songs::lost::MarkLostSongs;
-use crate::songs::packs::PackStore;
-use crate::songs::retention::ForgetUnused;
-use crate::songs::segments::Segments;
-use crate::songs::transcode::{MakeRenditions, Rendering};
-use crate::task::on_runtime;
-use crate::time::clock::NodeClock;
-use crate::time::follow::Follower;
-use crate::time::leader_jobs::Leader;
-use crate::time::leadership::open_leaderships;
-use crate::time::leadership_log::log_leadership;
-use crate::time::marks::MarkTime;
-use crate::time::presence::Presence;
-use crate::time::saver::ClockSaver;
-use crate::time::voters::Voters;
 
 /// What a node is made of, but for its group.
 pub(super) struct Parts {
@@ -94,7 +94,7 @@ pub(super) struct Parts {
     pub machine: Option<Machine>,
     pub failover: OnceLock<FailoverService>,
     pub certificates: Arc<Certificates>,
-    pub people: people::Settings,
+    pub people: jam_people::Settings,
     /// This process founds the cluster.
     pub is_founder: bool,
     pub is_legacy: bool,
@@ -139,7 +139,7 @@ impl Parts {
             unheard: Duration::from_millis(config.pause_idle_ms),
             music: Vec::new(),
             oidc: None,
-            watchers_max: crate::api::rooms::WATCHERS_MAX,
+            watchers_max: jam_api::services::rooms::WATCHERS_MAX,
             scrub: Pace::mb_per_s(config.scrub_mb_per_s),
             ladder: config.renditions.clone(),
             eager_renditions: false,
@@ -283,8 +283,8 @@ impl Parts {
             Directory::new(&self.world, &self.data, settings, group.clone(), forwarder, clock);
         let people = Arc::new(people);
         let founder = self.is_founder.then(|| self.observer.claim.clone());
-        tasks.spawn(people::keep_files(people.clone(), founder));
-        tasks.spawn(people::erase_forgotten(group.clone()));
+        tasks.spawn(jam_people::keep_files(people.clone(), founder));
+        tasks.spawn(jam_people::erase_forgotten(group.clone()));
         people
     }
 }

@@ -3,15 +3,14 @@
 use std::sync::Arc;
 
 use axum::Router;
+use jam_features::library::changes::Changes;
+use jam_features::library::party::PartyService;
+use jam_features::library::party::reactions::Reactions;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::reaction_relay_server::ReactionRelayServer;
 use jam_proto::wire::v1::party_server::{Party, PartyServer};
+use jam_web::json::JsonRoutes;
 use tonic::service::RoutesBuilder;
-
-use crate::library::changes::Changes;
-use crate::library::party::PartyService;
-use crate::library::party::reactions::Reactions;
-use crate::web::json::JsonRoutes;
 
 /// Returns the routes for the page.
 pub(super) fn open(changes: &Changes, grpc: &mut RoutesBuilder) -> Router {

@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
+use jam_features::library::changes::Changes;
+use jam_features::library::playlists::PlaylistService;
+use jam_features::library::playlists::social::SocialService;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::playlists_server::{Playlists, PlaylistsServer};
 use jam_proto::wire::v1::ratings_server::{Ratings, RatingsServer};
 use jam_proto::wire::v1::social_server::{Social, SocialServer};
+use jam_web::json::JsonRoutes;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
 use super::joined::Joined;
-use crate::library::changes::Changes;
-use crate::library::playlists::PlaylistService;
-use crate::library::playlists::social::SocialService;
-use crate::web::json::JsonRoutes;
 
 impl Parts {
     /// Returns it, and its routes for the page.

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use jam_features::library::changes::Changes;
+use jam_features::listening::podcasts::{PodcastsService, ResumeEntries};
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::podcasts_server::{Podcasts, PodcastsServer};
+use jam_songs::blobs::Blobs;
+use jam_web::json::JsonRoutes;
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
-use crate::library::changes::Changes;
-use crate::listening::podcasts::{PodcastsService, ResumeEntries};
-use crate::songs::blobs::Blobs;
-use crate::web::json::JsonRoutes;
 
 impl Parts {
     /// Returns the routes for the page.

@@ -8,20 +8,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use jam_api::config::Startup;
+use jam_api::config::certificates::Certificates;
+use jam_api::server::{self, Proxies, Rules};
+use jam_api::services::admission::{Admission, Serves};
+use jam_engine::group::formation::Local;
+use jam_engine::net::send_budget::Lines;
+use jam_engine::task::on_runtime::run;
 use jam_world::{Apart, Listener, World};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::api::admission::{Admission, Serves};
-use crate::config::Startup;
-use crate::config::certificates::Certificates;
-use crate::group::formation::Local;
-use crate::net::send_budget::Lines;
 use crate::node::routing::{self, Served};
-use crate::server::{self, Proxies, Rules};
-use crate::task::on_runtime::run;
 
 /// Open doors. They close when this is dropped.
 pub struct Doors {

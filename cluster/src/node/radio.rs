@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
+use jam_features::library::changes::Changes;
+use jam_features::library::radio::Recommender;
+use jam_features::library::radio::autoplay::PickSongs;
+use jam_features::library::radio::features::AnalyzeSongs;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::radio_server::{Radio, RadioServer};
+use jam_web::json::JsonRoutes;
 use tokio::task::JoinSet;
 
 use super::Parts;
 use super::joined::Joined;
 use super::library::LibraryRoutes;
-use crate::library::changes::Changes;
-use crate::library::radio::Recommender;
-use crate::library::radio::autoplay::PickSongs;
-use crate::library::radio::features::AnalyzeSongs;
-use crate::web::json::JsonRoutes;
 
 impl Parts {
     pub(super) fn open_radio(

@@ -10,16 +10,16 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use jam_engine::group::shard::Group;
+use jam_engine::raft::observer::{AppliedEntry, ApplyObserver, Payload};
+use jam_engine::time::clock::NodeClock;
 use jam_proto::shard::Shard;
 use jam_world::{Clock, World};
 use prost::Message;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-use crate::group::shard::Group;
 use crate::node::observer::NodeObserver;
-use crate::raft::observer::{AppliedEntry, ApplyObserver, Payload};
-use crate::time::clock::NodeClock;
 
 /// Between two looks at the node's clock.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

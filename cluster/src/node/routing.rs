@@ -10,24 +10,23 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use futures_util::FutureExt;
 use http::StatusCode;
+use jam_api::config::origins::has_grpc_content;
+use jam_api::server::{Handler, Who};
+use jam_api::services::access_log::RAFT_PATHS;
+use jam_api::services::admission::Admission;
+use jam_api::services::http::{Pages, is_segment_fetch, segment};
+use jam_api::services::upgraded;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::error::http_error::HttpError;
+use jam_engine::group::drain::Intake;
+use jam_engine::group::edge;
+use jam_engine::group::formation::Local;
 use jam_link::upgrade;
+use jam_people::Directory;
 use tokio::sync::watch;
 use tonic::Status;
 use tonic::service::Routes;
 use tower::ServiceExt;
-
-use crate::api::access_log::RAFT_PATHS;
-use crate::api::admission::Admission;
-use crate::api::http::{Pages, is_segment_fetch, segment};
-use crate::api::upgraded;
-use crate::config::origins::has_grpc_content;
-use crate::error::api_error::ApiError;
-use crate::error::http_error::HttpError;
-use crate::group::drain::Intake;
-use crate::group::edge;
-use crate::group::formation::Local;
-use crate::people::Directory;
-use crate::server::{Handler, Who};
 
 /// What is there once the node belongs to a cluster.
 #[derive(Default)]

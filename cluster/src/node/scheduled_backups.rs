@@ -7,15 +7,14 @@ use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
 use futures_util::StreamExt;
+use jam_api::config::BackupSchedule;
+use jam_api::services::cluster::ClusterService;
 use jam_backup::{BackupStore, Maker, State, Upload};
+use jam_engine::task::on_runtime;
+use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_world::Apart;
 use tokio::runtime::Handle;
 use tokio::time::sleep;
-
-use crate::api::cluster::ClusterService;
-use crate::config::BackupSchedule;
-use crate::task::on_runtime;
-use crate::time::leader_jobs::{Job, Leader, Needs};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a failure doubles from [`POLL_INTERVAL`] up to this.

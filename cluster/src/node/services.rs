@@ -4,6 +4,23 @@ use std::io;
 use std::sync::Arc;
 
 use axum::middleware::map_response;
+use jam_api::services::accounts::AccountsService;
+use jam_api::services::auth::{self, AuthService};
+use jam_api::services::clocks::ClocksService;
+use jam_api::services::cluster::ClusterService;
+use jam_api::services::commands::CommandsService;
+use jam_api::services::device_login;
+use jam_api::services::enrollment::{self, EnrollmentService, Setup};
+use jam_api::services::failover::FailoverService;
+use jam_api::services::forward::ForwardService;
+use jam_api::services::http::{Pages, router, unknown_path};
+use jam_api::services::large::AnswerEncoder;
+use jam_api::services::report::Reporter;
+use jam_api::services::rooms::RoomsService;
+use jam_api::services::songs;
+use jam_api::services::time::TimeService;
+use jam_engine::group::{drain, edge};
+use jam_engine::net::responses;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::clocks_server::ClocksServer;
 use jam_proto::wire::peer::v1::enrollment_server::EnrollmentServer;
@@ -19,35 +36,18 @@ use jam_proto::wire::v1::listeners_server::ListenersServer;
 use jam_proto::wire::v1::machines_server::MachinesServer;
 use jam_proto::wire::v1::rooms_server::RoomsServer;
 use jam_proto::wire::v1::time_server::TimeServer;
+use jam_songs::blobs;
+use jam_songs::receipts::Receipts;
+use jam_songs::segments::{self, Receipt};
+use jam_web::Web;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::Parts;
 use super::joined::Joined;
-use crate::api::accounts::AccountsService;
-use crate::api::auth::{self, AuthService};
-use crate::api::clocks::ClocksService;
-use crate::api::cluster::ClusterService;
-use crate::api::commands::CommandsService;
-use crate::api::device_login;
-use crate::api::enrollment::{self, EnrollmentService, Setup};
-use crate::api::failover::FailoverService;
-use crate::api::forward::ForwardService;
-use crate::api::http::{Pages, router, unknown_path};
-use crate::api::large::AnswerEncoder;
-use crate::api::report::Reporter;
-use crate::api::rooms::RoomsService;
-use crate::api::songs;
-use crate::api::time::TimeService;
-use crate::group::{drain, edge};
-use crate::net::responses;
 use crate::node::routing::Services;
 use crate::node::scheduled_backups::{MakeBackups, ScheduledBackups};
-use crate::songs::blobs;
-use crate::songs::receipts::Receipts;
-use crate::songs::segments::{self, Receipt};
-use crate::web::{self, Web};
 
 impl Parts {
     /// Starts the tasks that decide whether this node accepts clients.
@@ -96,10 +96,10 @@ impl Parts {
         let time = self.time(joined, receipts);
         let (origins, needs_login) = (self.web_origins.clone(), self.needs_login);
         let grows = !matches!(self.setup, Setup::Manual);
-        let settings = web::Settings { origins, needs_login, grows, oidc: self.oidc.clone() };
+        let settings = jam_web::Settings { origins, needs_login, grows, oidc: self.oidc.clone() };
         let web = Web::new(settings, rooms.clone(), time.clone(), people.clone(), blobs.clone());
         tasks.spawn(web.clone().relay());
-        let operator = web::operator::router(
+        let operator = jam_web::operator::router(
             web.clone(),
             machines.clone(),
             &self.music,
@@ -145,7 +145,7 @@ impl Parts {
             .route_service("/jam.v1.Rooms/Submit", rooms)
             .merge(router(pages.clone()))
             .merge(library.http.into_iter().fold(web.router(), axum::Router::merge))
-            .merge(web::nodes::router(cluster))
+            .merge(jam_web::nodes::router(cluster))
             .merge(operator)
             .fallback(unknown_path);
         Ok(Services { router, pages })

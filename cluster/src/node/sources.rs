@@ -3,20 +3,20 @@
 use std::sync::Arc;
 
 use axum::Router;
+use jam_api::services::sources::SourcesService;
+use jam_features::library::changes::Changes;
+use jam_features::library::details::albums::job::RegroupAlbums;
+use jam_features::library::sources::{MarkSourcesOffline, Sources};
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::v1::lyrics_server::{Lyrics as _, LyricsServer};
 use jam_proto::wire::v1::regions_server::{Regions as _, RegionsServer};
 use jam_proto::wire::v1::sources_server::{Sources as _, SourcesServer};
+use jam_songs::blobs::Blobs;
+use jam_web::json::JsonRoutes;
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
 use super::Parts;
-use crate::api::sources::SourcesService;
-use crate::library::changes::Changes;
-use crate::library::details::albums::job::RegroupAlbums;
-use crate::library::sources::{MarkSourcesOffline, Sources};
-use crate::songs::blobs::Blobs;
-use crate::web::json::JsonRoutes;
 
 impl Parts {
     pub(super) fn open_sources(

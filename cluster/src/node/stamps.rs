@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
+use jam_engine::group::shard::Stamper;
+use jam_engine::metrics::Metrics;
+use jam_engine::time::clock::NodeClock;
+use jam_engine::time::presence::Presence;
 use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::time::{Flicks, SharedTime};
 use tokio::time::Instant;
-
-use crate::group::shard::Stamper;
-use crate::metrics::Metrics;
-use crate::time::clock::NodeClock;
-use crate::time::presence::Presence;
 
 /// The leader's stamps: shared time, and how far ahead the room's listeners need to know.
 pub(super) struct LeaderStamps {

@@ -3,9 +3,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use jam_engine::net::discovery::Discovery;
 use tokio::time::Instant;
-
-use crate::net::discovery::Discovery;
 
 /// The pauses between mDNS queries double up to an hour, so a node without a leader starts over.
 const RESTART_EVERY: Duration = Duration::from_secs(20);

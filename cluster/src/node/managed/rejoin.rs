@@ -4,14 +4,14 @@ use std::io;
 use std::path::Path;
 
 use anyhow::Context;
+use jam_api::config::JoinToken;
+use jam_api::config::managed::Managed;
+use jam_api::config::node_file::{FOUNDER, NodeFile};
+use jam_engine::disk::identity::{FILE, RAFT};
+use jam_songs::blobs::SONGS;
 use jam_world::{Disk, World, exists, make_lasting_folder};
 
-use crate::config::JoinToken;
-use crate::config::managed::Managed;
-use crate::config::node_file::{FOUNDER, NodeFile};
-use crate::disk::identity::{FILE, RAFT};
 use crate::node::enroll::enroll;
-use crate::songs::blobs::SONGS;
 
 /// What belongs to one node id. `cluster` moves last, so that the same command continues after a crash.
 const MOVED: [&str; 7] =

@@ -1,4 +1,4 @@
-//! Who leads, and what is in the log: Raft's outcomes without Raft, and what `cluster/src/time/leadership.rs` does at each.
+//! Who leads, and what is in the log: Raft's outcomes without Raft, and what `cluster/engine/src/time/leadership.rs` does at each.
 
 use jam_proto::shard::Shard;
 use jam_proto::sync::readings::Reading;
@@ -28,7 +28,7 @@ pub struct Group {
     readings: Vec<Reading>,
 }
 
-/// As in `cluster/src/time/voters.rs`.
+/// As in `cluster/engine/src/time/voters.rs`.
 const ASK_NS_MAX: i64 = 300 * MILLI;
 
 struct Opening {

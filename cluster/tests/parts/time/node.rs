@@ -1,4 +1,4 @@
-//! A node's side of shared time: its real clock, and what the tasks of `cluster/src/time` do with it.
+//! A node's side of shared time: its real clock, and what the tasks of `cluster/engine/src/time` do with it.
 
 use std::sync::Arc;
 

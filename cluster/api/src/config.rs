@@ -1,0 +1,364 @@
+//! What `jamd` is started with: flags, `JAM_<FLAG>` from the environment, or keys of a file.
+
+mod access;
+mod backups;
+pub mod certificates;
+pub mod domain;
+mod exposure;
+mod file;
+mod help;
+mod join_token;
+pub mod legacy;
+pub mod managed;
+mod music;
+pub mod node_file;
+pub mod oidc;
+pub mod origins;
+mod startup;
+mod subsonic;
+mod tls;
+mod values;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Parser, ValueEnum};
+use jam_engine::raft::handle::Timing;
+use jam_link::Detours;
+use jam_proto::level::FeatureLevel;
+use jam_proto::limits::PLACE_MAX;
+use jam_store::StoreUrl;
+
+use access::Door;
+pub use access::{Access, AccessFlags};
+pub use backups::{BackupFlags, BackupSchedule};
+pub use file::FileFlags;
+pub use join_token::JoinToken;
+pub use legacy::refuse_legacy_mode;
+pub use managed::implied_flags;
+pub(crate) use startup::Exceptions;
+use startup::Waivers;
+pub use startup::{CommandLine, Startup};
+use tls::Listens;
+pub use tls::{NodeTlsFiles, PairFiles, PeerTls, TlsFiles, TlsFlags};
+pub use values::{ElectionMs, Ladder, Peers};
+use values::{address, admin_address, grace, ladder, resolve};
+
+/// A Jam node: it stores rooms and songs, and replicates them to its peers.
+///
+/// Every flag can also be set in the environment, as in JAM_DATA for --data, or in the --config file.
+#[derive(Clone, Debug, Parser)]
+#[command(name = "jamd", version, max_term_width = 100, after_help = EXAMPLE)]
+#[command(mut_args = help::with_heading)]
+pub struct Args {
+    /// This node's id in --peers
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=PLACE_MAX))]
+    pub id: u64,
+    /// The folder for this node's data
+    #[arg(long, value_name = "DIR")]
+    pub data: PathBuf,
+    /// The address to listen on; if other machines can reach it, it needs logins or --token-file, and TLS or --insecure-listen
+    #[arg(long, value_name = "HOST:PORT")]
+    pub listen: String,
+    /// The address that this node advertises to clients and, without --peer-listen, to other nodes [default: its address in --peers; with --peer-listen: that of --listen]
+    #[arg(long, value_name = "HOST:PORT", value_parser = address)]
+    pub advertise: Option<String>,
+    /// A separate address to listen on for other nodes [default: that of --listen]
+    #[arg(long, value_name = "HOST:PORT")]
+    pub peer_listen: Option<String>,
+    /// The address that this node advertises to other nodes, with --peer-listen [default: its address in --peers]
+    #[arg(long, value_name = "HOST:PORT", value_parser = address, requires = "peer_listen")]
+    pub peer_advertise: Option<String>,
+    /// A separate address for metrics and administration; a port alone listens on loopback [default: that of --listen]
+    #[arg(long, value_name = "[HOST:]PORT", value_parser = admin_address)]
+    pub admin_listen: Option<String>,
+    /// All nodes of the cluster, including this one, and the address at which nodes reach each of them
+    #[arg(long, value_name = "1=HOST:PORT,2=…")]
+    pub peers: Peers,
+    /// Connect to a node at a different address, for tunnels and forwarded ports
+    #[arg(
+        long,
+        default_value = "",
+        hide_default_value = true,
+        value_name = "HOST:PORT=HOST:PORT,…"
+    )]
+    pub connect_to: Detours,
+    /// Where further settings are
+    #[command(flatten)]
+    pub file: FileFlags,
+    /// Who may come in
+    #[command(flatten)]
+    pub access: AccessFlags,
+    /// How connections are encrypted
+    #[command(flatten)]
+    pub tls: TlsFlags,
+    /// How often a leader sends heartbeats, in milliseconds
+    #[arg(long, value_name = "MS", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=10_000))]
+    pub heartbeat_ms: u64,
+    /// How long a follower waits for a heartbeat before it starts an election, in milliseconds; nodes that are far apart raise it automatically
+    #[arg(long, value_name = "MIN..MAX", default_value = "60..95")]
+    pub election_ms: ElectionMs,
+    /// The highest feature level that this node lets the cluster rise to, to delay an upgrade [default: the highest that this build supports]
+    #[arg(long, value_name = "LEVEL")]
+    pub level_max: Option<u32>,
+    /// The number of log entries between snapshots
+    #[arg(long, value_name = "ENTRIES", default_value_t = 20_000, value_parser = clap::value_parser!(u64).range(10..))]
+    pub snapshot_every: u64,
+    /// How many log entries are kept behind a snapshot, for followers that lag
+    #[arg(long, value_name = "ENTRIES", hide = true, default_value_t = Timing::default().keep_entries)]
+    pub keep_entries: u64,
+    /// The format of the log on standard error
+    #[arg(long, value_enum, default_value_t = LogFormat::Text)]
+    pub log_format: LogFormat,
+    /// The log filter, in the syntax of RUST_LOG
+    #[arg(
+        long,
+        value_name = "FILTER",
+        default_value = "info,openraft=error,sled=warn,h2=warn,object_store=warn"
+    )]
+    pub log: String,
+    /// Send traces of commands to this OpenTelemetry collector, by OTLP over HTTP
+    #[arg(long, value_name = "URL")]
+    pub otlp_endpoint: Option<String>,
+    /// How many threads serve requests; disk access and decoding have their own [default: half the cores, from 1 to 4]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
+    pub workers: Option<u16>,
+    /// How fast the songs on the disk are checked for damage, in megabytes a second
+    #[arg(long, value_name = "MB", default_value_t = 4, value_parser = clap::value_parser!(u64).range(1..=10_000))]
+    pub scrub_mb_per_s: u64,
+    /// The Opus bitrates in kbit/s that songs are transcoded to, for slow connections; or none
+    #[arg(long, value_name = "24,96,…|none", default_value = "24,96,160,320", value_parser = ladder)]
+    pub renditions: Ladder,
+    /// The maximum size of the cache of song segments on the disk, in megabytes
+    #[arg(long, value_name = "MB", default_value_t = 8192, value_parser = clap::value_parser!(u64).range(1..))]
+    pub packs_mb: u64,
+    /// The maximum size of the cache of song segments in memory, in megabytes
+    #[arg(long, value_name = "MB", default_value_t = 64, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    pub hot_mb: u64,
+    /// How long a song is kept after the last room has played it, if no queue has it
+    #[arg(long, value_name = "7d|12h|30m", default_value = "7d", value_parser = grace)]
+    pub forget_after: Duration,
+    /// How long a room is kept without listeners or edits
+    #[arg(long, value_name = "90d|12h|30m", default_value = "90d", value_parser = grace)]
+    pub expire_rooms_after: Duration,
+    /// Where to keep an extra copy of every song: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER
+    #[arg(long, value_name = "URL")]
+    pub songs_store: Option<StoreUrl>,
+    /// Whether the leader makes backups
+    #[command(flatten)]
+    pub backups: BackupFlags,
+    /// A file for everything that this node applies and what it says of the time, for `jam-chaos`
+    #[arg(long, value_name = "FILE", hide = true)]
+    pub record: Option<PathBuf>,
+    /// How long a room plays without a listener before it is paused, in milliseconds
+    #[arg(long, alias = "unheard-ms", hide = true, default_value_t = 60_000)]
+    pub pause_idle_ms: u64,
+}
+
+const EXAMPLE: &str = "\
+Example, a cluster on a private network that grows by the tokens of `jam cluster invite`:
+  jamd --found --insecure-listen
+  jamd --join TOKEN
+
+Example, three nodes on one machine (start each in a terminal of its own, with its own --id, --data and --listen):
+  jamd --id 1 --data ./n1 --listen 127.0.0.1:7701 --peers 1=127.0.0.1:7701,2=127.0.0.1:7702,3=127.0.0.1:7703
+
+The cluster forms automatically once all nodes are running. A node with existing data resumes from it.
+
+Commands for a data folder, each with its own --help:
+  jamd claim --data DIR      create a new setup code (claim) for the first operator
+  jamd compact --data DIR    rewrite the store of a stopped node to purge deleted data
+
+Exit codes: 0 stopped as asked; 1 failed; 2 wrong usage.";
+
+/// How to log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum LogFormat {
+    /// Human-readable text.
+    Text,
+    /// One JSON object per line.
+    Json,
+}
+
+/// The flags, checked against each other.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// This node's place.
+    pub place: u64,
+    /// Its data folder.
+    pub data: PathBuf,
+    /// Where it listens.
+    pub listen: SocketAddr,
+    /// What clients are told.
+    pub advertise: String,
+    /// Where it listens for nodes, if they have a door of their own.
+    pub peer_listen: Option<SocketAddr>,
+    /// Where it listens for operators, if they have a door of their own.
+    pub admin_listen: Option<SocketAddr>,
+    /// What nodes are told.
+    pub peer_advertise: String,
+    /// All places, this one included.
+    pub peers: BTreeMap<u64, String>,
+    /// Who may come in.
+    pub access: Access,
+    /// Raft's numbers.
+    pub timing: Timing,
+    /// The highest feature level that the cluster may rise to.
+    pub level_max: FeatureLevel,
+    /// Threads that serve requests.
+    pub workers: usize,
+    /// After how long without a listener a playing room is paused.
+    pub pause_idle_ms: u64,
+    /// How fast songs are read to check them.
+    pub scrub_mb_per_s: u64,
+    /// The bitrates that songs are rendered at, in kbit/s.
+    pub renditions: Vec<u32>,
+    /// Bytes of packs of segments on the disk.
+    pub packs_bytes: u64,
+    /// Bytes of segments in memory.
+    pub hot_bytes: u64,
+    /// When a song that no room needs is forgotten.
+    pub forget_after: Duration,
+    /// When a room that nobody uses is closed.
+    pub expire_rooms_after: Duration,
+    /// Where songs are kept besides the nodes.
+    pub songs_store: Option<StoreUrl>,
+    /// The backups that the leader makes.
+    pub backups: Option<BackupSchedule>,
+}
+
+/// Half the cores, since the store's threads and decoding need some too, and more than a few only
+/// wake each other.
+fn workers_by_default() -> usize {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    (cores / 2).clamp(1, 4)
+}
+
+/// What is wrong with the flags.
+#[derive(Debug, thiserror::Error)]
+pub enum ConfigError {
+    /// They don't fit together.
+    #[error("{0}")]
+    Usage(String),
+    /// A file they name can't be used.
+    #[error("{0}")]
+    File(String),
+}
+
+impl Args {
+    /// Checks what the flags say together, and reads the tokens.
+    pub fn check(self) -> Result<Config, ConfigError> {
+        self.check_with(Waivers::default())
+    }
+
+    fn check_with(self, waivers: Waivers) -> Result<Config, ConfigError> {
+        let usage = |message: String| Err(ConfigError::Usage(message));
+        let Some(own) = self.peers.0.get(&self.id) else {
+            return usage(format!(
+                "--peers does not name node {}; it must list all nodes, this one included",
+                self.id
+            ));
+        };
+        let listen = resolve("--listen", &self.listen)?;
+        let own_door =
+            |flag, at: &Option<String>| at.as_deref().map(|at| resolve(flag, at)).transpose();
+        let peer_listen = own_door("--peer-listen", &self.peer_listen)?;
+        let admin_listen = own_door("--admin-listen", &self.admin_listen)?;
+        if self.heartbeat_ms * 2 > self.election_ms.min {
+            return usage(format!(
+                "--election-ms {} must be at least twice --heartbeat-ms {}",
+                self.election_ms.min, self.heartbeat_ms
+            ));
+        }
+        let (advertise, peer_advertise) = self.advertised(own, listen, peer_listen.is_some())?;
+        if peer_listen == Some(listen) {
+            return usage(format!(
+                "--peer-listen {listen} is the same address as --listen; use another port"
+            ));
+        }
+        if let Some(at) = admin_listen
+            && (at == listen || peer_listen == Some(at))
+        {
+            return usage(format!(
+                "--admin-listen {at} is the same address as --listen or --peer-listen; use another port"
+            ));
+        }
+        let wants_peer_tokens = self.tls.peer_cert.is_none() && !waivers.peer_token;
+        let door = |flag, at| Door { flag, at, wants_peer_tokens, takes_proxies: false };
+        let doors = [
+            Some(Door { takes_proxies: true, ..door("--listen", listen) }),
+            peer_listen.map(|at| door("--peer-listen", at)),
+            admin_listen.map(|at| Door { wants_peer_tokens: false, ..door("--admin-listen", at) }),
+        ];
+        let names = [Some(&self.listen), Some(&advertise), self.admin_listen.as_ref()];
+        let names = names.into_iter().flatten().map(String::as_str);
+        let mut access =
+            self.access.check(names, doors.into_iter().flatten(), waivers.open_access)?;
+        let listens = Listens { clients: listen, nodes: peer_listen, operators: admin_listen };
+        access.tls = self.tls.check(listens, access.peer_tokens.is_some())?;
+        access.web_origins.is_tls = access.tls.clients.is_some();
+        Ok(Config {
+            place: self.id,
+            data: self.data,
+            listen,
+            advertise,
+            peer_listen,
+            admin_listen,
+            peer_advertise,
+            peers: self.peers.0,
+            access,
+            timing: Timing {
+                heartbeat_ms: self.heartbeat_ms,
+                election_ms_min: self.election_ms.min,
+                election_ms_max: self.election_ms.max,
+                snapshot_every: self.snapshot_every,
+                keep_entries: self.keep_entries,
+                ..Timing::default()
+            },
+            // A level above what this build knows would stop it, and every node of its release.
+            level_max: self.level_max.map_or(FeatureLevel::CURRENT, |level| {
+                FeatureLevel(level).min(FeatureLevel::CURRENT)
+            }),
+            workers: self.workers.map_or_else(workers_by_default, usize::from),
+            pause_idle_ms: self.pause_idle_ms,
+            scrub_mb_per_s: self.scrub_mb_per_s,
+            renditions: self.renditions.0.clone(),
+            packs_bytes: self.packs_mb.saturating_mul(1_000_000),
+            hot_bytes: self.hot_mb * 1_000_000,
+            forget_after: self.forget_after,
+            expire_rooms_after: self.expire_rooms_after,
+            songs_store: self.songs_store,
+            backups: self.backups.schedule(),
+        })
+    }
+
+    /// The addresses that clients and nodes are told. `own`: this node's in `--peers`.
+    fn advertised(
+        &self,
+        own: &str,
+        listen: SocketAddr,
+        has_peer_listen: bool,
+    ) -> Result<(String, String), ConfigError> {
+        let own = || own.to_owned();
+        if !has_peer_listen {
+            let advertise = self.advertise.clone().unwrap_or_else(own);
+            return Ok((advertise.clone(), advertise));
+        }
+        let advertise = match &self.advertise {
+            Some(advertise) => advertise.clone(),
+            None if listen.ip().is_unspecified() || listen.port() == 0 => {
+                return Err(ConfigError::Usage(format!(
+                    "--listen {} can't be advertised to clients; set an address with --advertise",
+                    self.listen
+                )));
+            }
+            None => self.listen.clone(),
+        };
+        Ok((advertise, self.peer_advertise.clone().unwrap_or_else(own)))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,262 @@
+//! `--found` and `--join`: a managed node, which sets up its own id, peers and mutual TLS.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+
+use clap::ArgMatches;
+use clap::parser::ValueSource;
+use jam_certs::ClusterName;
+use jam_engine::disk::identity;
+use jam_engine::net::lan;
+use jam_link::Address;
+use jam_proto::wire::log::v1::Machine;
+use jam_world::{Disk, exists, system};
+
+use super::join_token::JoinToken;
+use super::node_file::{self, CA, FOUNDER, IDENTITY, NODE, NodeFile};
+use super::values::resolve;
+use super::{Args, ConfigError};
+
+/// The flags that a managed node sets itself.
+const REPLACED: [&str; 7] =
+    ["id", "peers", "peer_cert", "peer_key", "peer_ca", "cluster_name", "peer_tls"];
+const PEER_PORT_OFFSET: u16 = 100;
+/// For a client port that is privileged, or too high for the offset.
+const USUAL_PEER_PORT: u16 = 7801;
+
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct ManagedFlags {
+    /// Start a cluster that other machines join with `jam cluster invite`; needs no --id, --peers or certificates
+    #[arg(long, conflicts_with = "join", help_heading = "Cluster options")]
+    pub found: bool,
+    /// Join a cluster with a token from `jam cluster invite`, or resume; needs no other flag
+    #[arg(long, value_name = "TOKEN", hide_env_values = true, help_heading = "Cluster options")]
+    pub join: Option<String>,
+    /// Join as an edge, which serves listeners and never votes; it holds all state, so trust it like any node
+    #[arg(long, conflicts_with = "found", help_heading = "Cluster options")]
+    pub edge: bool,
+    /// With --found or --join: what status calls this machine [default: its host name]
+    #[arg(long, value_name = "NAME", value_parser = machine_name, help_heading = "Cluster options")]
+    pub machine_name: Option<String>,
+    /// With --join: this machine comes and goes, so it hands back its vote when it stops, and may lose it to keep the number of voters odd
+    #[arg(long, help_heading = "Cluster options")]
+    pub personal: bool,
+}
+
+/// The settings of a managed node that its `Config` has no field for.
+#[derive(Clone, Debug)]
+pub struct Managed {
+    pub token: Option<JoinToken>,
+    pub is_edge: bool,
+    /// Empty if it has none.
+    pub name: String,
+    pub is_personal: bool,
+    /// Clients are served without TLS, and no flag asked for that.
+    pub assumes_plaintext: bool,
+    /// No flag set the peer port, so another one is used if it is busy.
+    pub chooses_peer_port: bool,
+    /// The values of `--advertise` and `--peer-advertise`. Without them the node follows its network address.
+    pub advertise: Option<String>,
+    pub peer_advertise: Option<String>,
+}
+
+/// The flags to add to the command line `given` if it starts a managed node.
+///
+/// # Errors
+/// It has a flag that such a node sets itself, or no data folder is known.
+pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>, String> {
+    let has = |id: &str| given.value_source(id).is_some_and(|it| it != ValueSource::DefaultValue);
+    let is_asked = given.get_flag("found") || has("join");
+    let data = given.get_one::<PathBuf>("data");
+    let resumes = data.is_some_and(|data| disk.look(&data.join(NODE)).is_ok());
+    let has_no_cluster = !(is_asked || resumes || has("id") || has("peers"));
+    if has_no_cluster && given.get_flag("edge") {
+        return Err("--edge needs --join with a token from `jam cluster invite`, or the --data of an edge that has joined".to_owned());
+    }
+    let founds = has_no_cluster && has("domain");
+    if !(is_asked || resumes || founds) {
+        return Ok(Vec::new());
+    }
+    if let Some(flag) = REPLACED.into_iter().find(|id| has(id)) {
+        let flag = flag.replace('_', "-");
+        return Err(format!(
+            "a node that was set up by --found or --join sets --{flag} itself; leave it out"
+        ));
+    }
+    // Placeholders for the required flags. The node replaces them when it starts.
+    let mut flags =
+        vec![format!("--id={FOUNDER}"), format!("--peers={FOUNDER}=127.0.0.1:{USUAL_PEER_PORT}")];
+    flags.extend(founds.then(|| "--found".to_owned()));
+    if !has("listen") {
+        // A name may have only an AAAA record. With this setting, an IPv6 socket also takes IPv4.
+        let v6_only = disk.read(Path::new("/proc/sys/net/ipv6/bindv6only"));
+        let listen = match has("domain") {
+            true if v6_only.is_ok_and(|it| it.starts_with(b"0")) => "[::]:443",
+            true => "0.0.0.0:443",
+            false => "0.0.0.0:7701",
+        };
+        flags.push(format!("--listen={listen}"));
+    }
+    if data.is_none() {
+        let home = system::jam_folder("XDG_DATA_HOME", ".local/share");
+        let data = home.and_then(|it| it.join("node").into_os_string().into_string().ok());
+        let data = data.ok_or("HOME is not set; name a folder with --data")?;
+        flags.push(format!("--data={data}"));
+    }
+    // Wi-Fi often stalls for longer than the default election timeout.
+    if !has("election_ms") {
+        flags.push("--election-ms=400..700".to_owned());
+    }
+    Ok(flags)
+}
+
+/// Each managed cluster has its own CA, so all can have the same name.
+pub(crate) fn cluster_name() -> ClusterName {
+    "jam".parse().expect("the name is valid")
+}
+
+impl ManagedFlags {
+    /// Validates the flags against the data folder, and fills in those that they imply. `None`: the node is not managed.
+    pub(super) fn apply(
+        self,
+        args: &mut Args,
+        disk: &dyn Disk,
+    ) -> Result<Option<Managed>, ConfigError> {
+        let path = args.data.join(NODE);
+        if !self.found && self.join.is_none() && disk.look(&path).is_err() {
+            if self.personal || self.machine_name.is_some() {
+                let why = "--personal and --machine-name need --found or --join; leave them out";
+                return Err(ConfigError::Usage(why.to_owned()));
+            }
+            return Ok(None);
+        }
+        let token = self.join.as_deref().map(str::parse::<JoinToken>).transpose();
+        let token = token.map_err(|why| ConfigError::Usage(format!("--join: {why}")))?;
+        let saved: Option<NodeFile> =
+            node_file::load(disk, &path).map_err(|error| ConfigError::File(error.to_string()))?;
+        if let Some(why) = self.conflict(token.as_ref(), saved.as_ref(), disk, &args.data) {
+            return Err(ConfigError::File(format!(
+                "the data folder {} {why}",
+                args.data.display()
+            )));
+        }
+        let listen = resolve("--listen", &args.listen)?;
+        if listen.port() == 0 {
+            return Err(ConfigError::Usage(
+                "--found and --join need a fixed port in --listen, such as 7701".to_owned(),
+            ));
+        }
+        let is_founder = self.found || saved.as_ref().is_some_and(|it| it.id == Some(FOUNDER));
+        let is_decided =
+            args.tls.insecure_listen || args.tls.cert.is_some() || listen.ip().is_loopback();
+        let managed = Managed {
+            token,
+            is_edge: self.edge,
+            name: self.machine_name.or_else(|| host_name(disk)).unwrap_or_default(),
+            is_personal: self.personal,
+            assumes_plaintext: !is_founder && !is_decided,
+            chooses_peer_port: args.peer_listen.is_none(),
+            advertise: args.advertise.clone(),
+            peer_advertise: args.peer_advertise.clone(),
+        };
+        if let Some(saved @ NodeFile { id: Some(id), .. }) = &saved
+            && saved.peers.contains_key(id)
+        {
+            (args.id, args.peers.0) = (*id, saved.peers.clone());
+        }
+        let port = saved.and_then(|it| it.peer_port).filter(|port| *port != listen.port());
+        let beside = listen.port().checked_add(PEER_PORT_OFFSET).filter(|_| listen.port() >= 1024);
+        let port = port.or(beside).unwrap_or(USUAL_PEER_PORT);
+        args.peer_listen.get_or_insert_with(|| SocketAddr::new(listen.ip(), port).to_string());
+        args.advertise = Some(managed.client_address(listen).unwrap_or_else(|| loopback(listen)));
+        args.access.require_login = true;
+        args.tls.insecure_listen |= managed.assumes_plaintext;
+        args.tls.peer_cert = Some(args.data.join(IDENTITY));
+        args.tls.peer_key = Some(args.data.join(IDENTITY));
+        args.tls.peer_ca = Some(args.data.join(CA));
+        args.tls.cluster_name = Some(cluster_name());
+        Ok(Some(managed))
+    }
+
+    /// Why these flags must not be used on this data folder.
+    fn conflict(
+        &self,
+        token: Option<&JoinToken>,
+        saved: Option<&NodeFile>,
+        disk: &dyn Disk,
+        data: &Path,
+    ) -> Option<&'static str> {
+        const OTHER_CLUSTER: &str = "belongs to another cluster, and was not changed; give this node an empty folder with --data";
+        let has = |name| exists(disk, &data.join(name)).unwrap_or(false);
+        let has_data = has(identity::FILE) || has(identity::RAFT);
+        match (saved.filter(|it| it.id.is_some()), token) {
+            (None, Some(_)) if has_data || has(jam_backup::SEED) => Some(OTHER_CLUSTER),
+            (None, None) if has_data => Some(
+                "was not created by --found; start it with --id and --peers, or restore a backup into an empty folder",
+            ),
+            (None, None) if !self.found => {
+                Some("has not joined its cluster yet; repeat the command with --join")
+            }
+            (Some(saved), Some(token)) if saved.ca_fingerprint != token.ca.to_string() => {
+                Some(OTHER_CLUSTER)
+            }
+            (Some(saved), Some(_)) if saved.id == Some(FOUNDER) => Some(
+                "is that of the machine that made this token; use the token on another machine, or with another --data",
+            ),
+            (Some(saved), None) if self.found && saved.id != Some(FOUNDER) => Some(
+                "has joined a cluster; leave out --found to resume, or give a new cluster another --data",
+            ),
+            _ => None,
+        }
+    }
+}
+
+impl Managed {
+    /// What to advertise to clients now. `None`: the machine has no network address.
+    pub fn client_address(&self, listen: SocketAddr) -> Option<String> {
+        self.advertise.clone().or_else(|| reachable(listen))
+    }
+
+    /// The peer address to announce by mDNS. `None`: a flag fixes the address, or the node is on no network.
+    pub fn lan_address(&self, listen: SocketAddr) -> Option<SocketAddr> {
+        if self.advertise.is_some() || self.peer_advertise.is_some() {
+            return None;
+        }
+        reachable(listen)?.parse().ok().filter(|it: &SocketAddr| !it.ip().is_loopback())
+    }
+
+    /// What to advertise to other nodes now.
+    pub fn peer_address(&self, listen: SocketAddr) -> Option<String> {
+        let beside_clients = || {
+            let clients = self.advertise.as_deref().filter(|_| listen.ip().is_unspecified())?;
+            let clients = Address::parse(clients).ok()?.to_string();
+            Some(format!("{}:{}", clients.rsplit_once(':')?.0, listen.port()))
+        };
+        self.peer_advertise.clone().or_else(beside_clients).or_else(|| reachable(listen))
+    }
+}
+
+fn machine_name(name: &str) -> Result<String, &'static str> {
+    Some(name.trim().to_owned())
+        .filter(|name| !name.is_empty() && Machine::is_valid_name(name))
+        .ok_or("must be 1 to 64 characters, without control characters")
+}
+
+fn host_name(disk: &dyn Disk) -> Option<String> {
+    if cfg!(windows) {
+        return machine_name(&system::host_name()?).ok();
+    }
+    let name = disk.read(Path::new("/proc/sys/kernel/hostname")).ok()?;
+    machine_name(str::from_utf8(&name).ok()?).ok()
+}
+
+fn reachable(listen: SocketAddr) -> Option<String> {
+    let ip =
+        if listen.ip().is_unspecified() { lan::address(listen.is_ipv6())? } else { listen.ip() };
+    Some(SocketAddr::new(ip, listen.port()).to_string())
+}
+
+/// What a machine without a network advertises.
+pub fn loopback(listen: SocketAddr) -> String {
+    SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), listen.port()).to_string()
+}

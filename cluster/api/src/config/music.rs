@@ -1,0 +1,122 @@
+//! The flags of the music folders that a node indexes.
+
+use std::ffi::{OsStr, OsString};
+use std::time::Duration;
+
+use clap::Args;
+use clap::builder::{OsStringValueParser, TypedValueParser};
+use jam_features::library::sources::MusicFolder;
+use jam_files::names;
+use jam_proto::ids::check_text;
+use jam_proto::library::{ITEMS_MAX, SOURCES_MAX};
+use jam_world::system;
+
+use super::subsonic::SubsonicFlags;
+use super::values::grace;
+
+/// Leaves space for `@` and a number.
+const NAME_BYTES_MAX: usize = 64;
+const HEADING: &str = "Library options";
+
+#[derive(Clone, Debug, Args)]
+pub(super) struct MusicFlags {
+    /// A folder of music to index for the library; it is only read. NAME defaults to the folder's name. Repeatable
+    #[arg(long, value_name = "[NAME=]DIR", help_heading = HEADING)]
+    #[arg(value_parser = OsStringValueParser::new().try_map(parse))]
+    music: Vec<MusicFolder>,
+    #[command(flatten)]
+    servers: SubsonicFlags,
+    /// How often sources are scanned for changes that the system did not report, as on a network share
+    #[arg(long, value_name = "1d|1h|30m", default_value = "1h", value_parser = grace, help_heading = HEADING)]
+    scan_every: Duration,
+    /// Scans add no more songs once the library has this many; each takes memory on every node
+    #[arg(long, value_name = "N", default_value_t = ITEMS_MAX as u32, help_heading = HEADING)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=ITEMS_MAX as i64))]
+    index_max: u32,
+}
+
+impl MusicFlags {
+    /// Does not touch the folders: a hung mount must not hold up the start.
+    pub fn check(mut self) -> Result<Vec<MusicFolder>, String> {
+        if self.music.len() > SOURCES_MAX {
+            return Err(format!("a cluster may have {SOURCES_MAX} --music folders; use fewer"));
+        }
+        for (index, one) in self.music.iter().enumerate() {
+            for other in &self.music[..index] {
+                let both = format!("--music {} and {}", other.path.display(), one.path.display());
+                if one.path.starts_with(&other.path) || other.path.starts_with(&one.path) {
+                    return Err(format!("{both} overlap; give only the outer folder"));
+                }
+                if one.name == other.name {
+                    return Err(format!(
+                        "{both} are both named '{}'; write NAME=DIR with different names",
+                        one.name
+                    ));
+                }
+            }
+        }
+        for (name, account) in self.servers.check()? {
+            let has_chosen_name = name.is_some() || !account.is_loopback();
+            let name = name.map_or_else(|| default_name(OsStr::new(account.host())), str::to_owned);
+            check_name(&name)?;
+            if self.music.iter().any(|other| other.name == name) {
+                return Err(format!(
+                    "two sources are named '{name}'; write --subsonic NAME=URL with another name"
+                ));
+            }
+            self.music.push(MusicFolder {
+                name,
+                has_chosen_name,
+                server: Some(account),
+                ..MusicFolder::default()
+            });
+        }
+        let (scan_every, items_max) = (self.scan_every, self.index_max as usize);
+        Ok(self.music.into_iter().map(|it| MusicFolder { scan_every, items_max, ..it }).collect())
+    }
+}
+
+/// With the defaults of the flags.
+pub(super) fn folder(name: &str, path: std::path::PathBuf) -> MusicFolder {
+    MusicFolder {
+        name: name.to_owned(),
+        has_chosen_name: true,
+        path,
+        server: None,
+        scan_every: Duration::from_secs(3600),
+        items_max: ITEMS_MAX,
+    }
+}
+
+/// A `=` after a `/` is part of the path.
+fn parse(value: OsString) -> Result<MusicFolder, String> {
+    let bytes = value.as_encoded_bytes();
+    let split = bytes
+        .iter()
+        .position(|&byte| byte == b'=' || std::path::is_separator(byte.into()))
+        .filter(|at| bytes[*at] == b'=');
+    let path = std::path::absolute(system::os_str(&bytes[split.map_or(0, |at| at + 1)..]));
+    let path = path.map_err(|_| "write the path of a folder, or NAME=DIR")?;
+    let name = match split {
+        Some(at) => String::from_utf8_lossy(&bytes[..at]).into_owned(),
+        None => default_name(path.file_name().unwrap_or_default()),
+    };
+    check_name(&name)?;
+    Ok(MusicFolder { name, has_chosen_name: split.is_some(), path, ..MusicFolder::default() })
+}
+
+fn check_name(name: &str) -> Result<(), String> {
+    check_text("the name of a source", NAME_BYTES_MAX, name).map_err(|error| error.to_string())?;
+    if name.contains('@') {
+        return Err("the name of a source can't contain '@'".to_owned());
+    }
+    Ok(())
+}
+
+fn default_name(folder: &OsStr) -> String {
+    let mut name = names::display(folder).replace('@', "_");
+    while name.len() > NAME_BYTES_MAX {
+        name.pop();
+    }
+    if name.trim().is_empty() { "Music".to_owned() } else { name }
+}

@@ -1,0 +1,243 @@
+//! The whole command line of `jamd`. Callers build [`Args`] and [`Config`] with literals, so newer settings are added here.
+
+use std::sync::Arc;
+
+use clap::Parser;
+use jam_features::library::sources::MusicFolder;
+use jam_songs::blobs::MirrorStore;
+use jam_world::Disk;
+
+use super::domain::{Domain, DomainFlags};
+use super::legacy::{self, LegacyMode};
+use super::managed::{Managed, ManagedFlags};
+use super::music::MusicFlags;
+use super::oidc::{Oidc, OidcFlags};
+use super::values::resolve;
+use super::{Args, Config, ConfigError};
+use crate::server::{CLIENTS_MAX, Proxies, check_descriptors};
+
+const SONGS_CACHE_MB: u64 = 8192;
+
+// A doc comment would replace the description in `--help`, which comes from `Args`.
+#[allow(missing_docs)]
+#[derive(Clone, Debug, Parser)]
+#[command(name = "jamd")]
+#[non_exhaustive]
+pub struct CommandLine {
+    /// The flags that make up a [`Config`].
+    #[command(flatten)]
+    pub args: Args,
+    #[command(flatten)]
+    managed: ManagedFlags,
+    #[command(flatten)]
+    acme: DomainFlags,
+    /// Serve a loopback node without credentials even with a public --public-url or through a proxy; the proxy must then control access
+    #[arg(long, help_heading = "Access options")]
+    pub open_access: bool,
+    /// Announce NAME.local by mDNS, and answer under that name; a node on loopback sends nothing
+    #[arg(long, value_name = "NAME", value_parser = dns_label, help_heading = "Network options")]
+    pub mdns: Option<String>,
+    /// The most client connections that this node accepts; it needs 3072 more open files than that [default: 6912]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(16..=1_000_000), help_heading = "Resource options")]
+    max_connections: Option<u32>,
+    /// The size of the cache of songs in megabytes, on an edge or while the setting songs-home is store
+    #[arg(long, value_name = "MB", default_value_t = SONGS_CACHE_MB, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Resource options")]
+    songs_cache_mb: u64,
+    /// Make all renditions of every queued song, and not only those that listeners need
+    #[arg(long, help_heading = "Storage options")]
+    eager_renditions: bool,
+    /// Stop when standard input closes, so that the node ends with the program that started it
+    #[arg(long, help_heading = "Resource options")]
+    pub exit_with_stdin: bool,
+    #[command(flatten)]
+    music: MusicFlags,
+    #[command(flatten)]
+    oidc: OidcFlags,
+}
+
+/// A validated [`CommandLine`].
+#[derive(Clone, Debug)]
+pub struct Startup {
+    /// The node's configuration.
+    pub config: Config,
+    #[doc(hidden)]
+    pub managed: Option<Managed>,
+    /// The node refuses to run as anything but an edge.
+    #[doc(hidden)]
+    pub expects_edge: bool,
+    #[doc(hidden)]
+    pub domain: Option<Domain>,
+    #[doc(hidden)]
+    pub max_connections: usize,
+    #[doc(hidden)]
+    pub songs_cache_mb: u64,
+    /// Takes the place of `--songs-store`.
+    #[doc(hidden)]
+    pub songs_store: Option<Arc<dyn MirrorStore>>,
+    #[doc(hidden)]
+    pub eager_renditions: bool,
+    #[doc(hidden)]
+    pub exceptions: Exceptions,
+    #[doc(hidden)]
+    pub music: Vec<MusicFolder>,
+    #[doc(hidden)]
+    pub oidc: Option<Oidc>,
+}
+
+/// Exceptions to the usual access rules.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Exceptions {
+    /// Signs of a proxy don't make credentials necessary.
+    pub open_access: bool,
+    pub legacy: LegacyMode,
+    /// The certificates of removed nodes are refused, because their ids are never reused.
+    pub refuses_removed: bool,
+}
+
+impl Exceptions {
+    pub fn is_legacy(self) -> bool {
+        self.legacy == LegacyMode::Active
+    }
+}
+
+impl Startup {
+    /// Adds a music folder, as `--music NAME=PATH` does. It is scanned every hour.
+    pub fn with_music(mut self, name: &str, path: std::path::PathBuf) -> Self {
+        self.music.push(super::music::folder(name, path));
+        self
+    }
+
+    /// Uses a store that has no URL, such as a simulated one, and sets `--songs-cache-mb`.
+    pub fn with_songs_store(self, store: Arc<dyn MirrorStore>, cache_mb: u64) -> Self {
+        Self { songs_store: Some(store), songs_cache_mb: cache_mb, ..self }
+    }
+
+    /// The local folders that `--music` names.
+    pub fn music_folders(&self) -> impl Iterator<Item = &std::path::Path> {
+        self.music.iter().filter(|it| it.server.is_none()).map(|it| it.path.as_path())
+    }
+
+    /// The configuration without the certificates that the node obtains itself, which may not exist before it has run.
+    pub fn given_config(&self) -> Config {
+        let mut config = self.config.clone();
+        config.access.tls.clients.take_if(|_| self.domain.is_some());
+        config.access.tls.nodes.take_if(|_| self.managed.is_some());
+        config
+    }
+}
+
+impl From<Config> for Startup {
+    fn from(config: Config) -> Self {
+        Self {
+            config,
+            managed: None,
+            expects_edge: false,
+            domain: None,
+            max_connections: CLIENTS_MAX,
+            songs_cache_mb: SONGS_CACHE_MB,
+            songs_store: None,
+            eager_renditions: false,
+            exceptions: Exceptions::default(),
+            music: Vec::new(),
+            oidc: None,
+        }
+    }
+}
+
+impl CommandLine {
+    /// Validates the flags against each other and against the data folder. Changes nothing.
+    pub fn check(self, disk: &dyn Disk) -> Result<Startup, ConfigError> {
+        let Self {
+            mut args,
+            managed,
+            acme,
+            mdns,
+            max_connections,
+            songs_cache_mb,
+            eager_renditions,
+            exit_with_stdin: _,
+            open_access,
+            music,
+            oidc,
+        } = self;
+        let music = music.check().map_err(ConfigError::Usage)?;
+        let max_connections = max_connections.map(|count| count as usize);
+        max_connections.map_or(Ok(()), check_descriptors).map_err(ConfigError::Usage)?;
+        let max_connections = max_connections.unwrap_or(CLIENTS_MAX);
+        let domain = acme.apply(&mut args);
+        let expects_edge = managed.edge;
+        let managed = managed.apply(&mut args, disk)?;
+        let has_peer_credentials =
+            args.access.peer_token_file.is_some() || args.tls.peer_cert.is_some();
+        let is_old = is_old_command_line(&args)?;
+        let legacy = LegacyMode::of(disk, &args.data, is_old, has_peer_credentials);
+        let legacy = legacy.map_err(|error| {
+            ConfigError::File(format!("can't use the data folder {}: {error}", args.data.display()))
+        })?;
+        let exceptions = Exceptions { open_access, legacy, refuses_removed: managed.is_some() };
+        let is_exempt = is_old && exceptions.is_legacy();
+        args.tls.insecure_listen |= is_exempt;
+        let mut config = args.check_with(Waivers { open_access, peer_token: is_exempt })?;
+        if let Some(name) = mdns {
+            config.access.host_names.add(&format!("{name}.local"));
+        }
+        // The local network can point these names at loopback, so a node that trusts every caller must not take them.
+        if config.access.requires_login || config.access.token.is_some() {
+            for name in super::origins::machine::names(disk) {
+                config.access.host_names.add(&name);
+            }
+        }
+        if exceptions.is_legacy() {
+            config.level_max = config.level_max.min(legacy::LEVEL_MAX);
+        }
+        if open_access && (config.access.requires_login || config.access.token.is_some()) {
+            return Err(ConfigError::Usage(
+                "--open-access is only for a node that listens on loopback, without --require-login, --token-file or \
+                 --trusted-proxies; remove it, or remove those"
+                    .to_owned(),
+            ));
+        }
+        Ok(Startup {
+            config,
+            managed,
+            expects_edge,
+            domain,
+            max_connections,
+            songs_cache_mb,
+            songs_store: None,
+            eager_renditions,
+            exceptions,
+            music,
+            oidc: oidc.check()?,
+        })
+    }
+}
+
+/// The checks that [`Args::check_with`] leaves out.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Waivers {
+    /// A public URL needs no logins.
+    pub open_access: bool,
+    /// A network address needs no peer token.
+    pub peer_token: bool,
+}
+
+fn dns_label(name: &str) -> Result<String, &'static str> {
+    let is_valid = (1..=63).contains(&name.len())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+    is_valid
+        .then(|| name.to_owned())
+        .ok_or("must be 1 to 63 letters, digits or hyphens, without .local")
+}
+
+/// One port off loopback and the client token, without the access flags of later releases.
+fn is_old_command_line(args: &Args) -> Result<bool, ConfigError> {
+    let access = &args.access;
+    Ok(access.token_file.is_some()
+        && !access.require_login
+        && !access.open_registration
+        && access.trusted_proxies == Proxies::default()
+        && args.peer_listen.is_none()
+        && args.admin_listen.is_none()
+        && !resolve("--listen", &args.listen)?.ip().is_loopback())
+}

@@ -1,0 +1,333 @@
+//! One port for everything: gRPC and plain HTTP, HTTP/1 and HTTP/2. A request of HTTP/1 may upgrade its connection, as a WebSocket
+//! does. Its handler runs what follows by the [`Tasks`] in the request's extensions, and the bounds below hold for that as well.
+//!
+//! What a single client may take is bounded here, below all services: connections, streams on one
+//! connection, headers, frames, requests, and the time until it has shown that it may come in.
+
+mod answer;
+mod connection;
+mod descriptors;
+mod door;
+mod frames;
+mod pings;
+mod proxies;
+mod proxy_header;
+mod slots;
+mod streams;
+mod tasks;
+mod visit;
+
+use std::convert::Infallible;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::response::Response;
+use futures_util::future::BoxFuture;
+use http::{Method, Request};
+use hyper::body::Incoming;
+use hyper::service::{Service, service_fn};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::server::conn::auto::Builder;
+use jam_engine::net::credential::LogLimit;
+use jam_engine::net::send_budget::{Line, Lines};
+use jam_link::tls::Acceptor;
+use jam_world::{Clock, Listener};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+use connection::Connection;
+use door::Door;
+use pings::{PING_EVERY, PING_TIMEOUT, PingTimer};
+use streams::{Driver, Executor};
+use tasks::Shares;
+use visit::{End, Visit};
+
+pub use answer::Answer;
+pub use connection::Caller;
+pub use descriptors::reserve_descriptors;
+pub use descriptors::{check_descriptors, reserve_for_clients};
+pub use jam_engine::net::prefix::RemoteAddress;
+pub use proxies::Proxies;
+pub use slots::CLIENTS_MAX;
+pub use slots::{Full, STRANGERS_MAX, STRANGERS_PER_ADDRESS, Who};
+pub(crate) use tasks::Holder;
+pub use tasks::Tasks;
+
+/// Streams at one time on one connection.
+const STREAMS_MAX: u32 = 512;
+/// Subsonic apps send whole playlists in the URL, which the `http` crate limits to 64 KiB.
+const HEADER_BYTES_MAX: u32 = 80 << 10;
+/// After a failed accept, which most often means that the process has no file descriptor left.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// Answers a request, given who sent it.
+pub type Handler = Arc<dyn Fn(Request<Body>, Caller) -> BoxFuture<'static, Response> + Send + Sync>;
+
+/// What a door asks of connections.
+#[derive(Clone, Debug, Default)]
+pub struct Rules {
+    /// How many connections of one address may be open at one time that have not shown that they may come in; `None`: the default.
+    pub strangers_per_address: Option<usize>,
+    /// Who is believed when it says that it connects for somebody else.
+    pub proxies: Proxies,
+    /// What they must speak, if they are encrypted.
+    pub tls: Option<Arc<Acceptor>>,
+}
+
+/// Serves until `stop`, and then lets what is under way end. `lines`: what answers may take. `clock`: what the time that they take is
+/// measured by.
+pub async fn serve(
+    listener: Box<dyn Listener>,
+    handler: Handler,
+    lines: Arc<Lines>,
+    rules: Rules,
+    clock: Arc<dyn Clock>,
+    stop: watch::Receiver<bool>,
+) {
+    serve_up_to(CLIENTS_MAX, listener, handler, lines, rules, clock, stop).await;
+}
+
+/// As [`serve`], with a cap on client connections.
+pub async fn serve_up_to(
+    clients_max: usize,
+    listener: Box<dyn Listener>,
+    handler: Handler,
+    lines: Arc<Lines>,
+    rules: Rules,
+    clock: Arc<dyn Clock>,
+    mut stop: watch::Receiver<bool>,
+) {
+    let door = Arc::new(Door::new(rules.strangers_per_address, rules.proxies.clone()));
+    door.limit_clients(clients_max);
+    let shares = Arc::new(Shares::new(clock));
+    let server = Arc::new(Server { handler, lines, rules, shares, refusals: LogLimit::default() });
+    let mut served = JoinSet::new();
+    loop {
+        let (connection, visit) = tokio::select! {
+            accepted = accept(listener.as_ref(), &door) => accepted,
+            Some(_) = served.join_next() => continue,
+            // An error means that the node is gone: then nothing is served either.
+            _ = stop.wait_for(|stop| *stop) => break,
+        };
+        served.spawn(server.clone().receive(connection, visit, stop.clone()));
+    }
+    drop(listener);
+    while served.join_next().await.is_some() {}
+}
+
+/// What the connections of a door share.
+struct Server {
+    handler: Handler,
+    lines: Arc<Lines>,
+    rules: Rules,
+    shares: Arc<Shares>,
+    /// How often the log says that somebody was refused.
+    refusals: LogLimit,
+}
+
+impl Server {
+    /// Serves a connection until it is closed.
+    async fn receive(
+        self: Arc<Self>,
+        mut connection: Connection,
+        visit: Arc<Visit>,
+        stop: watch::Receiver<bool>,
+    ) {
+        let is_proxy = |connection: &Connection| self.rules.proxies.trusts(connection.from.ip());
+        if is_proxy(&connection) {
+            // Whom it is for is known before anything counts for anybody.
+            let from = connection.from;
+            let hearing = Box::pin(connection.hear_proxy());
+            let Some(heard) = self.greet(from, hearing, &visit, stop.clone()).await else { return };
+            connection = heard;
+        }
+        let tasks = match is_proxy(&connection) {
+            true => self.shares.tasks_of_proxy(visit.clone()),
+            false => self.shares.tasks(connection.from, visit.clone()),
+        };
+        let server = self.clone();
+        let serving = tasks.clone();
+        let watched = visit.clone();
+        let work = async move {
+            if let Some(tls) = &server.rules.tls {
+                let from = connection.from;
+                let shaking = Box::pin(connection.shake_hands(tls));
+                let Some(shaken) = server.greet(from, shaking, &visit, stop.clone()).await else {
+                    return;
+                };
+                connection = shaken;
+            }
+            server.attend(serving, connection, visit, stop).await;
+        };
+        // Closing waits for the address's CPU share too. A flood that exceeds it would pile up descriptors that hold no slot.
+        tokio::select! {
+            biased;
+            () = tasks.task(work) => {}
+            () = watched.overdue() => watched.cut(),
+        }
+    }
+
+    /// The connection, once it has said what it must say before HTTP. `None`: it does not come to that.
+    async fn greet(
+        &self,
+        from: SocketAddr,
+        greeting: impl Future<Output = io::Result<Connection>>,
+        visit: &Visit,
+        mut stop: watch::Receiver<bool>,
+    ) -> Option<Connection> {
+        let greeted = tokio::select! {
+            greeted = greeting => greeted,
+            _ = visit.ended() => return None,
+            _ = stop.wait_for(|stop| *stop) => return None,
+        };
+        let refused = |reason: &io::Error| {
+            if reason.kind() == io::ErrorKind::InvalidData && self.refusals.allows(Instant::now()) {
+                tracing::warn!(%from, %reason, "refused a connection");
+            }
+        };
+        greeted.inspect_err(refused).ok()
+    }
+
+    /// Serves HTTP, and what follows if the connection is upgraded.
+    async fn attend(
+        &self,
+        tasks: Tasks,
+        connection: Connection,
+        visit: Arc<Visit>,
+        stop: watch::Receiver<bool>,
+    ) {
+        let line = self.lines.open(connection.from);
+        // Boxed, so that an upgraded connection does not keep room for HTTP's state.
+        Box::pin(self.serve_http(tasks, connection, &visit, &line, stop)).await;
+        // It is closed by now, unless it was upgraded. Whoever has it then learns that the node stops in the same way as an answer does.
+        visit.upgrade();
+        let closing = line.closing();
+        tokio::select! {
+            _ = visit.ended() => {}
+            () = closing.notified() => {}
+        }
+        visit.cut();
+    }
+
+    /// Serves a connection until it ends, is upgraded, must go, or the node stops. It is told to go before it is cut, so that a client
+    /// knows which of its requests were not taken.
+    async fn serve_http(
+        &self,
+        tasks: Tasks,
+        connection: Connection,
+        visit: &Visit,
+        line: &Line,
+        mut stop: watch::Receiver<bool>,
+    ) {
+        let closing = line.closing();
+        let pings = PingTimer::default();
+        let service = self.service(connection.caller(tasks.clone()), pings.clone());
+        let mut driver = Driver::new(tasks);
+        let protocols = protocols(driver.executor(), pings);
+        let serving = protocols.serve_connection_with_upgrades(TokioIo::new(connection), service);
+        tokio::pin!(serving);
+        let farewell = async {
+            tokio::select! {
+                end = visit.ended() => match end {
+                    End::Gone => Farewell::Patient,
+                    end => Farewell::Within(end),
+                },
+                () = closing.notified() => Farewell::Cut,
+                _ = stop.wait_for(|stop| *stop) => Farewell::Patient,
+            }
+        };
+        let Some(farewell) = driver.drive_until(serving.as_mut(), farewell).await else { return };
+        match farewell {
+            Farewell::Patient => {
+                serving.as_mut().graceful_shutdown();
+                driver.drive(serving).await;
+            }
+            Farewell::Within(end) => {
+                tracing::debug!(?end, "evicting a connection");
+                serving.as_mut().graceful_shutdown();
+                let _ = timeout(end.grace(), driver.drive(serving)).await;
+                visit.cut();
+            }
+            Farewell::Cut => visit.cut(),
+        }
+    }
+
+    /// Answers the requests of a connection.
+    fn service(
+        &self,
+        caller: Caller,
+        pings: PingTimer,
+    ) -> impl Service<
+        Request<Incoming>,
+        Response = Response,
+        Error = Infallible,
+        Future: Send + 'static,
+    > + use<> {
+        let handler = self.handler.clone();
+        let proxies = self.rules.proxies.clone();
+        let is_proxy = proxies.trusts(caller.from.ip());
+        service_fn(move |request: Request<Incoming>| {
+            pings.note_request(request.headers());
+            let client = is_proxy.then(|| caller.of_request(&proxies, request.headers()));
+            let tasks = client.as_ref().map(|client| client.tasks.clone());
+            // Hyper drops the body for HTTP/1 alone.
+            let is_head = request.method() == Method::HEAD;
+            let answer = handler(request.map(Body::new), client.unwrap_or_else(|| caller.clone()));
+            async move {
+                let answer = match tasks {
+                    Some(tasks) => tasks.part(answer).await.map(|body| tasks.body(body)),
+                    None => answer.await,
+                };
+                Ok(if is_head { answer.map(|_| Body::empty()) } else { answer })
+            }
+        })
+    }
+}
+
+/// How a connection is ended.
+enum Farewell {
+    /// What is under way may take its time.
+    Patient,
+    /// What is under way has the grace of this reason.
+    Within(End),
+    /// It takes nothing, not even that it must go.
+    Cut,
+}
+
+/// How connections are served. Extended CONNECT (RFC 8441) is not offered: with it, browsers would open WebSockets as streams of HTTP/2.
+fn protocols(executor: Executor, pings: PingTimer) -> Builder<Executor> {
+    let mut protocols = Builder::new(executor);
+    // With its clock HTTP/1 gives headers 30 s to come.
+    protocols.http1().timer(TokioTimer::new());
+    protocols
+        .http2()
+        .timer(pings)
+        .keep_alive_interval(Some(PING_EVERY))
+        .keep_alive_timeout(PING_TIMEOUT)
+        .max_header_list_size(HEADER_BYTES_MAX)
+        .max_concurrent_streams(STREAMS_MAX);
+    protocols
+}
+
+async fn accept(listener: &dyn Listener, door: &Arc<Door>) -> (Connection, Arc<Visit>) {
+    loop {
+        door.room().await;
+        match listener.accept().await {
+            Ok((stream, from)) => match door.arrive(from) {
+                Ok(visit) => return (Connection::new(stream, from, visit.clone()), visit),
+                Err(Full) => tracing::debug!("one address has too many connections"),
+            },
+            Err(error) => {
+                tracing::warn!(%error, "could not accept a connection");
+                sleep(ACCEPT_PAUSE).await;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

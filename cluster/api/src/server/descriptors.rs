@@ -1,0 +1,63 @@
+//! File descriptors: each connection takes one.
+
+use jam_world::system::{open_files_limit, raise_open_files_limit, reserve_open_files};
+
+use super::slots::{NODES_MAX, STRANGERS_MAX};
+
+/// Descriptors besides those of clients: other incoming connections, and then outgoing ones and files.
+const OVERHEAD: u64 = (STRANGERS_MAX + NODES_MAX + 1024) as u64;
+/// Twice the places of a door. The kernel takes 8 bytes for each.
+const RESERVED: u64 = 16_384;
+
+/// Makes room for all connections. To be called before the process has a second thread.
+///
+/// The usual soft limit is made for programs that use select(2), so it is raised. The kernel's table is enlarged as well. Linux does that
+/// whenever it is full, and a process with threads waits for an RCU grace period each time (`expand_fdtable` in `fs/file.c`): a crowd of
+/// newcomers would hold up the thread that serves everybody.
+pub fn reserve_descriptors() {
+    // If either fails the node works all the same, and says so when it can't accept a connection.
+    raise_open_files_limit();
+    reserve_open_files(open_files_limit().map_or(RESERVED, |most| most.min(RESERVED)));
+}
+
+/// Validates a cap on client connections against the limit that [`reserve_descriptors`] has set.
+pub fn check_descriptors(clients_max: usize) -> Result<(), String> {
+    let needed = clients_max as u64 + OVERHEAD;
+    match open_files_limit() {
+        Some(limit) if limit < needed => Err(format!(
+            "--max-connections {clients_max} needs {needed} open files, and the limit is {limit}; raise it \
+             (`ulimit -Hn`, or LimitNOFILE in systemd), or lower --max-connections"
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Enlarges the kernel's table for a raised cap, before any client has to wait for that.
+pub fn reserve_for_clients(clients_max: usize) {
+    let needed = clients_max as u64 + OVERHEAD;
+    if let Err(reason) = check_descriptors(clients_max) {
+        tracing::warn!(%reason, "this node can't reach its connection limit");
+    } else if needed > RESERVED {
+        reserve_open_files(needed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use jam_world::World;
+
+    use super::*;
+
+    #[test]
+    fn the_table_is_large_before_anybody_connects() {
+        reserve_descriptors();
+        let status = World::real().disk.read(Path::new("/proc/self/status")).expect("Linux");
+        let status = String::from_utf8_lossy(&status);
+        let size =
+            status.lines().find_map(|line| line.strip_prefix("FDSize:")?.trim().parse().ok());
+        let allowed = open_files_limit().unwrap_or(RESERVED);
+        assert!(size >= Some(allowed.min(RESERVED)), "{status}");
+    }
+}

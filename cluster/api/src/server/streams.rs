@@ -1,0 +1,277 @@
+//! Where the streams of an HTTP/2 connection run: one in the task of the connection, and each other one in a task of its own.
+//!
+//! Most connections have one stream at a time. In a task of its own, its message would wait behind all other tasks before the
+//! connection writes it. With 1,000 watchers, all messages would be made before the first one goes out.
+
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Wake, Waker};
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use futures_util::task::AtomicWaker;
+use jam_engine::task::abort::endable;
+
+use super::tasks::Tasks;
+
+/// How often a connection and its stream are polled before other tasks have their turn: a request is read, answered and written.
+const ROUNDS: usize = 2;
+
+/// Takes the new streams of one connection from hyper, which calls it only while that connection is polled.
+#[derive(Clone)]
+pub struct Executor {
+    tasks: Tasks,
+    slot: Arc<Mutex<Slot>>,
+}
+
+/// The place for a stream in the task of the connection.
+enum Slot {
+    Free,
+    /// It was not polled yet.
+    New(BoxFuture<'static, ()>),
+    Running,
+}
+
+impl Executor {
+    fn slot(&self) -> MutexGuard<'_, Slot> {
+        self.slot.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn take_new(&self) -> Option<BoxFuture<'static, ()>> {
+        let slot = &mut *self.slot();
+        match std::mem::replace(slot, Slot::Running) {
+            Slot::New(stream) => Some(stream),
+            other => {
+                *slot = other;
+                None
+            }
+        }
+    }
+}
+
+impl<F: Future<Output = ()> + Send + 'static> hyper::rt::Executor<F> for Executor {
+    fn execute(&self, stream: F) {
+        let mut slot = self.slot();
+        if matches!(*slot, Slot::Free) {
+            *slot = Slot::New(endable(stream).boxed());
+        } else {
+            drop(slot);
+            tokio::spawn(self.tasks.task(stream));
+        }
+    }
+}
+
+/// Polls a connection, and the stream that shares its task. That stream ends when this is dropped.
+pub struct Driver {
+    executor: Executor,
+    stream: Option<BoxFuture<'static, ()>>,
+    for_connection: Signal,
+    for_stream: Signal,
+}
+
+impl Driver {
+    /// `tasks` run the other streams.
+    pub fn new(tasks: Tasks) -> Self {
+        let executor = Executor { tasks, slot: Arc::new(Mutex::new(Slot::Free)) };
+        Self { executor, stream: None, for_connection: Signal::new(), for_stream: Signal::new() }
+    }
+
+    /// What the connection must be made with.
+    pub fn executor(&self) -> Executor {
+        self.executor.clone()
+    }
+
+    /// Returns when the connection has ended. It may be called off, and called again.
+    pub async fn drive(&mut self, mut connection: Pin<&mut impl Future>) {
+        self.for_connection.waker.wake_by_ref();
+        poll_fn(|context| self.poll(connection.as_mut(), context)).await;
+    }
+
+    /// As [`Self::drive`], until `end` comes first: then with its output. It is polled only when it is woken itself, and not with each
+    /// message.
+    pub async fn drive_until<T>(
+        &mut self,
+        mut connection: Pin<&mut impl Future>,
+        end: impl Future<Output = T>,
+    ) -> Option<T> {
+        let mut end = pin!(end);
+        let for_end = Signal::new();
+        for_end.waker.wake_by_ref();
+        self.for_connection.waker.wake_by_ref();
+        poll_fn(|context| {
+            if self.poll(connection.as_mut(), context).is_ready() {
+                return Poll::Ready(None);
+            }
+            let polled = for_end.take().map(|mut context| end.as_mut().poll(&mut context));
+            for_end.attach(context.waker());
+            polled.unwrap_or(Poll::Pending).map(Some)
+        })
+        .await
+    }
+
+    fn poll(&mut self, mut connection: Pin<&mut impl Future>, context: &Context<'_>) -> Poll<()> {
+        // The two wake each other with each message, and the task need not hear of that.
+        self.for_connection.detach();
+        self.for_stream.detach();
+        for _ in 0..ROUNDS {
+            if let Some(mut context) = self.for_connection.take() {
+                let polled = connection.as_mut().poll(&mut context);
+                if self.stream.is_none()
+                    && let Some(new) = self.executor.take_new()
+                {
+                    self.stream = Some(new);
+                    self.for_stream.waker.wake_by_ref();
+                }
+                if polled.is_ready() {
+                    return Poll::Ready(());
+                }
+            }
+            if let Some(mut context) = self.for_stream.take()
+                && let Some(stream) = &mut self.stream
+                && stream.poll_unpin(&mut context).is_ready()
+            {
+                self.stream = None;
+                *self.executor.slot() = Slot::Free;
+            }
+        }
+        self.for_connection.attach(context.waker());
+        self.for_stream.attach(context.waker());
+        Poll::Pending
+    }
+}
+
+/// Says whether one future of a task was woken.
+struct Signal {
+    woken: Arc<Woken>,
+    waker: Waker,
+}
+
+#[derive(Default)]
+struct Woken {
+    is_set: AtomicBool,
+    task: AtomicWaker,
+}
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        self.wake_by_ref();
+    }
+
+    fn wake_by_ref(self: &Arc<Self>) {
+        self.is_set.store(true, Ordering::Release);
+        self.task.wake();
+    }
+}
+
+impl Signal {
+    fn new() -> Self {
+        let woken = Arc::<Woken>::default();
+        Self { waker: woken.clone().into(), woken }
+    }
+
+    /// What to poll the future with, if it was woken since the last call.
+    fn take(&self) -> Option<Context<'_>> {
+        self.woken.is_set.swap(false, Ordering::AcqRel).then(|| Context::from_waker(&self.waker))
+    }
+
+    /// From now on it wakes no task.
+    fn detach(&self) {
+        self.woken.task.take();
+    }
+
+    /// It wakes this task: at once, if it was woken meanwhile.
+    fn attach(&self, task: &Waker) {
+        self.woken.task.register(task);
+        if self.woken.is_set.load(Ordering::Acquire) {
+            self.woken.task.wake();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::pending;
+
+    use hyper::rt::Executor as _;
+    use jam_world::World;
+    use tokio::sync::{mpsc, oneshot};
+    use tokio::task;
+
+    use super::super::door::Door;
+    use super::super::proxies::Proxies;
+    use super::super::tasks::Shares;
+    use super::*;
+
+    fn driver() -> Driver {
+        let door = Door::new(None, Proxies::default());
+        let from = ([192, 0, 2, 1], 1).into();
+        let visit = Arc::new(door).arrive(from).expect("a place");
+        Driver::new(Arc::new(Shares::new(World::real().clock)).tasks(from, visit))
+    }
+
+    #[tokio::test]
+    async fn one_stream_at_a_time_shares_the_task_of_its_connection() {
+        let mut driver = driver();
+        let (tell, mut told) = mpsc::unbounded_channel();
+        let executor = driver.executor();
+        let connection = async move {
+            let mut shares_task = async |until: Option<oneshot::Receiver<()>>| {
+                let tell = tell.clone();
+                executor.execute(async move {
+                    tell.send(task::id()).expect("the connection listens");
+                    if let Some(until) = until {
+                        let _ = until.await;
+                    }
+                });
+                told.recv().await == Some(task::id())
+            };
+            let (end_first, until) = oneshot::channel();
+            assert!(shares_task(Some(until)).await);
+            assert!(!shares_task(None).await, "the first one has the place");
+            drop(end_first);
+            task::yield_now().await;
+            assert!(shares_task(None).await, "it is free again");
+        };
+        tokio::spawn(async move { driver.drive(pin!(connection)).await }).await.expect("it holds");
+    }
+
+    #[tokio::test]
+    async fn a_stream_that_never_rests_lets_its_connection_and_other_tasks_go_on() {
+        let mut driver = driver();
+        let (held, dropped) = oneshot::channel::<()>();
+        let executor = driver.executor();
+        let connection = async move {
+            executor.execute(poll_fn(move |context| {
+                let _held = &held;
+                context.waker().wake_by_ref();
+                Poll::Pending
+            }));
+            tokio::spawn(async {}).await.expect("another task has its turn");
+        };
+        driver.drive(pin!(connection)).await;
+        drop(driver);
+        assert!(dropped.await.is_err(), "it ends with the connection");
+    }
+
+    #[tokio::test]
+    async fn the_end_comes_while_a_connection_is_busy() {
+        let mut driver = driver();
+        let (end, ended) = oneshot::channel();
+        let busy = poll_fn(|context| {
+            context.waker().wake_by_ref();
+            Poll::<()>::Pending
+        });
+        tokio::spawn(async move { end.send(7) });
+        assert_eq!(driver.drive_until(pin!(busy), ended).await, Some(Ok(7)));
+        assert_eq!(driver.drive_until(pin!(async {}), pending::<()>()).await, None);
+    }
+
+    #[tokio::test]
+    async fn a_connection_is_polled_whenever_it_is_driven_anew() {
+        let mut driver = driver();
+        assert!(driver.drive(pin!(pending::<()>())).now_or_never().is_none());
+        assert!(driver.drive(pin!(async {})).now_or_never().is_some());
+    }
+}

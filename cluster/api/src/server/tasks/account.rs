@@ -1,0 +1,136 @@
+//! Which shares a connection's work is charged to, and when it has to wait.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use futures_util::future::BoxFuture;
+use jam_engine::task::cpu_share::Payer;
+use jam_proto::ids::{DeviceId, InviteId};
+use jam_world::Clock;
+use tokio::time::{Instant, sleep};
+
+use super::shares::{Holder, Share, Shares};
+use crate::server::visit::Visit;
+
+/// The steps from one clock probe's reply to the next one's stamp: writes, a report, pings and the read. They are charged but
+/// never wait. A connection that takes more is doing something else.
+const PROBE_STEPS: u32 = 16;
+/// A generous allowance for serving the page's files to one phone, TLS handshakes included.
+const PAGE_LOAD_US: u32 = 25_000;
+
+/// Whom the time of a connection is charged to.
+pub(super) struct Account {
+    pub shares: Arc<Shares>,
+    pub visit: Arc<Visit>,
+    /// The share of an address, or those of a device and its group. A proxy has none.
+    pub own: ArcSwap<Vec<Arc<Share>>>,
+    prompt_steps: AtomicU32,
+    has_probed: AtomicBool,
+}
+
+/// Time that is set aside for a step, in the shares that the connection had then.
+pub(super) struct Reservation {
+    own: Arc<Vec<Arc<Share>>>,
+    contested: usize,
+    step_us: u32,
+    /// How long the step must wait.
+    pub wait: Duration,
+}
+
+impl Account {
+    pub fn new(shares: Arc<Shares>, own: Vec<Arc<Share>>, visit: Arc<Visit>) -> Arc<Self> {
+        let (prompt_steps, has_probed) = Default::default();
+        Arc::new(Self { shares, visit, own: ArcSwap::from_pointee(own), prompt_steps, has_probed })
+    }
+
+    pub fn log_in(&self, device: Holder, group: impl FnOnce() -> Holder) {
+        if self.own.load().first().is_some_and(|share| share.holder != device) {
+            self.own.store(Arc::new([device, group()].map(|it| self.shares.share(it)).into()));
+        }
+    }
+
+    /// Sets time aside for the next step. `None`: its time does not count.
+    pub fn reserve(&self) -> Option<Reservation> {
+        let mut reserved = self.reserve_in_turn()?;
+        if self.prompt_steps.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
+            reserved.wait = Duration::ZERO;
+        }
+        Some(reserved)
+    }
+
+    fn reserve_in_turn(&self) -> Option<Reservation> {
+        let own = self.own.load_full();
+        let now = Instant::now();
+        let contested = self.contested(&own, now);
+        let step_us = contested.first()?.used().step_us.max(1);
+        let wait = take(contested, step_us, now);
+        Some(Reservation { contested: contested.len(), own, step_us, wait })
+    }
+
+    /// Nodes have all the time that they need, and so has a client that is alone.
+    fn contested<'a>(&self, own: &'a [Arc<Share>], now: Instant) -> &'a [Arc<Share>] {
+        if self.visit.is_node() { &[] } else { self.shares.contested(own, now) }
+    }
+}
+
+/// Takes time from each share, and returns how long it is until all of them had it.
+fn take(shares: &[Arc<Share>], micros: u32, now: Instant) -> Duration {
+    shares.iter().map(|share| share.used().bucket.reserve(micros, now)).max().unwrap_or_default()
+}
+
+impl Reservation {
+    /// The step took so long, or was never made.
+    pub fn settle(self, took_us: Option<u32>) {
+        let now = Instant::now();
+        for share in &self.own[..self.contested] {
+            let used = &mut *share.used();
+            used.bucket.earn(self.step_us, now);
+            if let Some(took_us) = took_us {
+                used.bucket.reserve(took_us, now);
+                // The mean of the last dozen or so.
+                used.step_us = used.step_us - used.step_us / 16 + took_us / 16;
+            }
+        }
+    }
+}
+
+impl Payer for Account {
+    fn clock(&self) -> &dyn Clock {
+        self.shares.clock.as_ref()
+    }
+
+    fn charge(&self, used_us: u32) {
+        if used_us > 0 {
+            let now = Instant::now();
+            take(self.contested(&self.own.load(), now), used_us, now);
+        }
+    }
+
+    fn admit_guest(&self, device: DeviceId, invite: InviteId) {
+        if let [address] = &self.own.load()[..] {
+            address.used().bucket.earn(PAGE_LOAD_US, Instant::now());
+        }
+        self.log_in(Holder::Device(device), || Holder::Invite(invite));
+    }
+
+    fn turn(&self) -> Option<BoxFuture<'static, ()>> {
+        // Time is set aside during the wait, or all waiting replies would be due at once and delay the probes that follow them.
+        let reserved = self.reserve_in_turn()?;
+        if reserved.wait.is_zero() {
+            reserved.settle(None);
+            return None;
+        }
+        Some(Box::pin(async move {
+            sleep(reserved.wait).await;
+            reserved.settle(None);
+        }))
+    }
+
+    fn expect_probe(&self, has_waited: bool) {
+        if !self.has_probed.swap(true, Relaxed) || has_waited {
+            self.prompt_steps.store(PROBE_STEPS, Relaxed);
+        }
+    }
+}

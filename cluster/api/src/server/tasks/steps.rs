@@ -1,0 +1,118 @@
+//! Work in steps, each of which is timed and charged. Whoever has used up its share rests between two of them.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+
+use axum::body::{Body, Bytes, HttpBody};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use http_body::{Frame, SizeHint};
+use jam_engine::task::cpu_share::{self, timed};
+use tokio::time::{Sleep, sleep};
+
+use super::account::{Account, Reservation};
+
+/// When the next step may be made.
+struct Steps {
+    account: Arc<Account>,
+    /// For the next step.
+    reserved: Option<Reservation>,
+    rest: Option<Pin<Box<Sleep>>>,
+}
+
+impl Steps {
+    fn new(account: Arc<Account>) -> Self {
+        Self { account, reserved: None, rest: None }
+    }
+
+    /// Makes the next step once it may be made.
+    fn poll<T>(
+        &mut self,
+        context: &mut Context<'_>,
+        step: impl FnOnce(&mut Context<'_>) -> Poll<T>,
+    ) -> Poll<T> {
+        if self.reserved.is_none() {
+            self.reserved = self.account.reserve();
+            let wait = self.reserved.as_ref().map(|it| it.wait).filter(|wait| !wait.is_zero());
+            self.rest = wait.map(|wait| Box::pin(sleep(wait)));
+        }
+        if let Some(rest) = &mut self.rest {
+            ready!(rest.as_mut().poll(context));
+            self.rest = None;
+        }
+        let Some(reserved) = self.reserved.take() else { return step(context) };
+        let (polled, took_us) = timed(self.account.shares.clock.as_ref(), || step(context));
+        reserved.settle(Some(took_us));
+        polled
+    }
+}
+
+impl Drop for Steps {
+    fn drop(&mut self) {
+        if let Some(reserved) = self.reserved.take() {
+            reserved.settle(None);
+        }
+    }
+}
+
+/// A task of a connection.
+pub struct Task<T = ()> {
+    steps: Steps,
+    work: BoxFuture<'static, T>,
+}
+
+impl<T: 'static> Task<T> {
+    pub(super) fn new(
+        account: Arc<Account>,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> Self {
+        let work = cpu_share::on_behalf_of(account.clone(), work).boxed();
+        Self { steps: Steps::new(account), work }
+    }
+}
+
+impl<T> Future for Task<T> {
+    type Output = T;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<T> {
+        let Self { steps, work } = &mut *self;
+        steps.poll(context, |context| work.as_mut().poll(context))
+    }
+}
+
+/// The pieces of an answer. Hyper has them made in a task of the connection, which may be a proxy's.
+pub(super) struct Pieces {
+    steps: Steps,
+    body: Body,
+}
+
+impl Pieces {
+    pub(super) fn new(account: Arc<Account>, body: Body) -> Self {
+        Self { steps: Steps::new(account), body }
+    }
+}
+
+impl HttpBody for Pieces {
+    type Data = Bytes;
+    type Error = axum::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+        let Self { steps, body } = &mut *self;
+        let payer = steps.account.clone();
+        steps.poll(context, |context| {
+            cpu_share::step_on_behalf_of(payer, || Pin::new(body).poll_frame(context))
+        })
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}

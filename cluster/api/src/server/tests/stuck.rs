@@ -1,0 +1,80 @@
+//! Clients that ask and then take nothing, over a real socket.
+
+use axum::extract::Request;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use futures_util::stream;
+use http_body_util::BodyExt;
+use jam_engine::net::responses::{Message, attach, put_in_place};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::*;
+
+const HANGS: Duration = Duration::from_secs(60);
+
+/// `/who`: where the client's connection comes from. Anything else: an answer without an end.
+async fn answer(lines: Arc<Lines>, request: Request) -> Response {
+    let peer = request.extensions().get::<RemoteAddress>().map(|remote| remote.0);
+    if request.uri().path() == "/who" {
+        return format!("{peer:?}").into_response();
+    }
+    let message = || Ok(Message::ready(Bytes::from(vec![0; 16 << 10])));
+    let attached = attach((), lines.of(peer), stream::repeat_with(message));
+    let mut response = Response::default();
+    *response.extensions_mut() = attached.extensions().clone();
+    put_in_place(response).await
+}
+
+/// Where it is, its connections, and what ends it.
+pub async fn open_door(rules: Rules) -> (SocketAddr, Arc<Lines>, watch::Sender<bool>) {
+    let world = World::real();
+    let lines = Arc::<Lines>::default();
+    let free = std::net::TcpListener::bind("127.0.0.1:0");
+    let at = free.and_then(|free| free.local_addr()).expect("a port");
+    let listener = world.net.listen(at).await.expect("listens");
+    let answering = lines.clone();
+    let router = Router::new().fallback(move |request| answer(answering.clone(), request));
+    let router = guarded(router, &Access::default());
+    let (stop, stopped) = watch::channel(false);
+    tokio::spawn(serve(listener, router, lines.clone(), rules, world.clock.clone(), stopped));
+    (at, lines, stop)
+}
+
+/// Until something that was given is called stuck: long before it is.
+async fn end_stuck(lines: &Lines) {
+    while lines.end_stuck(Instant::now() + HANGS) == 0 {
+        tokio::task::yield_now().await;
+    }
+}
+
+#[tokio::test]
+async fn a_connection_that_takes_nothing_is_closed() {
+    let (at, lines, _stop) = open_door(Rules::default()).await;
+    let mut client = TcpStream::connect(at).await.expect("connects");
+    client.write_all(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n").await.expect("asks");
+    let stuck = async {
+        end_stuck(&lines).await;
+        // What was sent before is there to be read, and then nothing.
+        let _ = client.read_to_end(&mut Vec::new()).await;
+    };
+    timeout(HANGS, stuck).await.expect("the connection ends");
+}
+
+#[tokio::test]
+async fn a_stream_that_is_stuck_ends_alone() {
+    let (at, lines, _stop) = open_door(Rules::default()).await;
+    let uri = format!("http://{at}");
+    let address = Address::parse(&uri).expect("an address");
+    let client = channel(&World::real(), &address, Options::default());
+    let who = || ask(&client, http::Request::get(format!("{uri}/who")), Body::empty());
+    let stuck = async {
+        let came_from = who().await;
+        let endless = http::Request::get(&uri).body(tonic::body::Body::empty()).expect("a request");
+        let mut untaken = client.clone().oneshot(endless).await.expect("an answer").into_body();
+        end_stuck(&lines).await;
+        while let Some(Ok(_)) = untaken.frame().await {}
+        assert_eq!(who().await, came_from, "the connection is the same one");
+    };
+    timeout(HANGS, stuck).await.expect("the stream ends");
+}

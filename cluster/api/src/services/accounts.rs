@@ -1,0 +1,229 @@
+//! Accounts, devices and invites, for those who were let in. The replicated state judges who may change what.
+
+mod export;
+
+use std::sync::Arc;
+
+use jam_engine::error::api_error::ApiError;
+use jam_people::{Directory, Requester, names};
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{InviteId, TrackId};
+use jam_proto::people::secrets::InviteSecret;
+use jam_proto::people::{Actor, Denial, Invite, Person};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::NewInvite;
+use jam_proto::wire::log::v1::people_change::Kind;
+use jam_proto::wire::v1::accounts_server::Accounts;
+use jam_proto::wire::v1::forget_request::Who;
+use jam_proto::wire::v1::{self as wire, Done};
+use tonic::{Request, Response, Status};
+
+use super::large::AnswerEncoder;
+use super::origin;
+
+type Reply<T> = Result<Response<T>, Status>;
+
+/// The `Accounts` service.
+pub struct AccountsService {
+    /// The people.
+    pub directory: Arc<Directory>,
+    /// Who looks through all rooms.
+    pub encoder: AnswerEncoder,
+}
+
+#[tonic::async_trait]
+impl Accounts for AccountsService {
+    async fn me(&self, request: Request<wire::MeRequest>) -> Reply<wire::MeReply> {
+        let (who, request) = self.take(request)?;
+        if request.with_rooms {
+            self.take_walk(&who)?;
+        }
+        let (directory, state) = (self.directory.clone(), self.current().await?);
+        let made =
+            self.encoder.prepare(move || export::of(&directory, &state, who.actor(), &request));
+        Ok(Response::new(made.await.map_err(|error| ApiError::Unavailable(error.to_string()))??))
+    }
+
+    async fn rename(&self, request: Request<wire::RenameRequest>) -> Reply<Done> {
+        let (who, request) = self.take(request)?;
+        self.change_rooms(&who, Kind::Rename(names::parse(&request.name)?)).await
+    }
+
+    async fn set_password(&self, request: Request<wire::SetPasswordRequest>) -> Reply<Done> {
+        let from = origin::line(&request);
+        let (who, request) = self.take(request)?;
+        self.directory
+            .try_out(who.actor(), &Kind::SetPassword("not hashed yet".to_owned()))
+            .await?;
+        let own = |shard: &Shard| shard.people().get(who.person()?).cloned();
+        let person = self.directory.group.read(own).ok_or(ApiError::from(Denial::LoggedOut))?;
+        if person.password.is_empty() {
+            let none = "this account has no password yet; set one on the web app's account page";
+            return Err(ErrorCode::WrongPassword.status(none));
+        }
+        match self.directory.check_password(&person.name.folded, &request.old, from).await {
+            // The same request again finds the new password.
+            Err(ApiError::Denied(Denial::WrongPassword))
+                if self.directory.passwords.verify(&request.password, person.password).await? => {}
+            // The name may have changed hands meanwhile.
+            Ok(named) if named.id != person.id => {
+                return Err(ApiError::from(Denial::WrongPassword).into());
+            }
+            checked => drop(checked?),
+        }
+        let hashed = self.directory.passwords.hash(&request.password).await?;
+        self.change(&who, Kind::SetPassword(hashed)).await
+    }
+
+    async fn log_out(&self, request: Request<wire::LogOutRequest>) -> Reply<Done> {
+        // What ends the caller's own device has no limit, which a thief could use up.
+        let who = Requester::of(request.extensions());
+        let Actor::Device(own) = who.actor() else {
+            return Err(ApiError::from(Denial::NeedsLogin).into());
+        };
+        let change = match request.into_inner() {
+            request if request.everywhere => Kind::EndAllDevices(Done {}),
+            request if request.device.is_empty() => Kind::EndDevice(own.to_wire()),
+            request => {
+                self.directory.limits.device.take(own)?;
+                Kind::EndDevice(request.device)
+            }
+        };
+        self.change(&who, change).await
+    }
+
+    async fn forget(&self, request: Request<wire::ForgetRequest>) -> Reply<Done> {
+        let (who, request) = self.take(request)?;
+        let change = match request.who {
+            Some(Who::Person(person)) => Kind::Forget(person),
+            Some(Who::Unverified(name)) => Kind::ForgetUnverified(name),
+            None => return Err(ApiError::Invalid("name the person to delete".to_owned()).into()),
+        };
+        self.change_rooms(&who, change).await
+    }
+
+    async fn list_people(
+        &self,
+        request: Request<wire::ListPeopleRequest>,
+    ) -> Reply<wire::ListPeopleReply> {
+        let (who, request) = self.take(request)?;
+        let (state, folded) = (self.current().await?, names::fold(&request.name));
+        if !state.people().is_operator(who.actor()) {
+            return Err(ApiError::from(Denial::NeedsOperator).into());
+        }
+        let list = self.encoder.prepare(move || {
+            let people = state
+                .people()
+                .iter()
+                .filter(|person| folded.is_empty() || person.name.folded == folded);
+            wire::ListPeopleReply { people: people.map(Person::summary).collect() }
+        });
+        Ok(Response::new(list.await.map_err(|error| ApiError::Unavailable(error.to_string()))?))
+    }
+
+    async fn invite(&self, request: Request<wire::InviteRequest>) -> Reply<wire::InviteReply> {
+        let (who, wire::InviteRequest { secret, purpose, lifetime_secs, uses }) =
+            self.take(request)?;
+        let id = InviteSecret::from_wire(&secret).map_err(ApiError::from)?.id();
+        let invite = NewInvite { id: id.to_wire(), purpose, lifetime_secs, uses };
+        self.change(&who, Kind::Invite(invite)).await?;
+        let state = self.directory.group.read(Shard::clone);
+        let invite = state.people().invite(id).map(|invite| self.describe(&state, id, invite));
+        let public_url = self.directory.settings.public_url.clone().unwrap_or_default();
+        Ok(Response::new(wire::InviteReply { invite, public_url }))
+    }
+
+    async fn list_invites(
+        &self,
+        request: Request<wire::ListInvitesRequest>,
+    ) -> Reply<wire::ListInvitesReply> {
+        let (who, _) = self.take(request)?;
+        let state = self.current().await?;
+        let open = state
+            .people()
+            .invites_of(who.actor())
+            .filter(|(id, _)| self.directory.is_invite_open(**id));
+        let invites = open.map(|(id, invite)| self.describe(&state, *id, invite)).collect();
+        Ok(Response::new(wire::ListInvitesReply { invites }))
+    }
+
+    async fn withdraw(&self, request: Request<wire::WithdrawRequest>) -> Reply<Done> {
+        let (who, request) = self.take(request)?;
+        self.change(&who, Kind::Withdraw(request.invite)).await
+    }
+
+    async fn accept(&self, request: Request<wire::AcceptRequest>) -> Reply<Done> {
+        let (who, request) = self.take(request)?;
+        let invite = InviteSecret::from_wire(&request.invite).map_err(ApiError::from)?;
+        self.change(&who, Kind::Accept(invite.id().to_wire())).await
+    }
+
+    async fn sign_track(
+        &self,
+        request: Request<wire::SignTrackRequest>,
+    ) -> Reply<wire::SignTrackReply> {
+        let (who, request) = self.take(request)?;
+        let track = TrackId::from_wire(&request.track).map_err(ApiError::from)?;
+        if self.directory.settings.cdn_url.is_none() {
+            let none = "this node has no --cdn-url; fetch the song from it, with your token";
+            return Err(ApiError::Forbidden(none.to_owned()).into());
+        }
+        who.expect_hear(track).await?;
+        self.directory.signer().await.map(drop)?;
+        let replaced = || ApiError::Unavailable("this node can't sign; ask another one".to_owned());
+        let (url, expires_unix) = self.directory.signed_url(track).ok_or_else(replaced)?;
+        Ok(Response::new(wire::SignTrackReply { url, expires_unix }))
+    }
+}
+
+impl AccountsService {
+    /// Who asks for what, if they may ask now.
+    fn take<T>(&self, request: Request<T>) -> Result<(Requester, T), ApiError> {
+        let who = Requester::of(request.extensions());
+        if who.actor() != Actor::Admin {
+            self.directory.limits.account.take(who.person())?;
+        }
+        Ok((who, request.into_inner()))
+    }
+
+    /// Nobody can use up these limits for an operator.
+    fn take_walk(&self, who: &Requester) -> Result<(), ApiError> {
+        let is_operator =
+            self.directory.group.read(|shard| shard.people().is_operator(who.actor()));
+        if is_operator {
+            return Ok(());
+        }
+        self.directory.limits.own_walks.take(who.person())?;
+        // A guest has few rooms.
+        if who.is_guest()? { Ok(()) } else { self.directory.limits.walks.take(()) }
+    }
+
+    async fn current(&self) -> Result<Shard, ApiError> {
+        self.directory.catch_up().await?;
+        Ok(self.directory.group.read(Shard::clone))
+    }
+
+    async fn change(&self, who: &Requester, change: Kind) -> Reply<Done> {
+        self.directory.change(who.actor(), change).await?;
+        Ok(Response::new(Done {}))
+    }
+
+    /// A change for which every node looks through its rooms.
+    async fn change_rooms(&self, who: &Requester, change: Kind) -> Reply<Done> {
+        self.directory.try_out(who.actor(), &change).await?;
+        self.take_walk(who)?;
+        self.change(who, change).await
+    }
+
+    fn describe(&self, state: &Shard, id: InviteId, invite: &Invite) -> wire::Invite {
+        wire::Invite {
+            id: id.to_wire(),
+            purpose: Some(invite.purpose.to_wire()),
+            uses_left: invite.uses_left,
+            expires_unix: state
+                .people()
+                .invite_expires_unix(id)
+                .unwrap_or_else(|| self.directory.to_unix(state, invite.expires)),
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! What a client presents, and what it may do with that.
+
+use std::sync::Arc;
+
+use axum::extract::Request;
+use axum::response::Response;
+use http::{HeaderValue, Version, header};
+use jam_engine::error::api_error::ApiError;
+use jam_people::tokens::{self, LastToken};
+use jam_people::{Directory, Requester};
+use jam_proto::error_code::METADATA_KEY;
+use jam_proto::ids::TrackId;
+use jam_proto::people::rights::{Need, Principal};
+use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
+use jam_proto::people::{Denial, Kind};
+
+use super::token::{bearer, presented};
+use crate::config::origins::share_with_all;
+use crate::server::{Holder, Tasks};
+use crate::services::access_log::shown;
+use crate::services::http::parse_track;
+
+/// The one call of operators that works without a quorum: it concerns this node alone.
+const SNAPSHOT_PATH: &str = "/jam.v1.Cluster/Snapshot";
+
+/// What a request comes in by.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pass {
+    /// A token that many share, or nothing.
+    Shared,
+    /// An access token, or the admin token.
+    Own(Principal),
+    /// A signed address of the track that it asks for.
+    Address { track: TrackId, secs_left: i64 },
+}
+
+impl Pass {
+    /// `is_local`: the request comes from this machine, or through the port for operators. `last`: of its connection.
+    pub(super) fn of(
+        people: Option<&Arc<Directory>>,
+        request: &Request,
+        last: &LastToken,
+        is_local: bool,
+    ) -> Result<Self, ApiError> {
+        let people = people.ok_or(Denial::Behind);
+        let signed = request.uri().query().and_then(|query| query.strip_prefix("token="));
+        if let Some(token) = signed
+            && let Some(track) = track_of(request)
+        {
+            let (people, track) = (people?, track?);
+            let secs_left = people.check_address(token.as_bytes(), track)?;
+            return Ok(Self::Address { track, secs_left });
+        }
+        if let Some(song) = request.uri().path().strip_prefix("/web/sound/")
+            && let Some(query) = request.uri().query()
+            && let Some(ticket) = query.split('&').find_map(|pair| pair.strip_prefix("ticket="))
+        {
+            return people?.song_listener(ticket, song).map(Self::Own);
+        }
+        let Some(header) = presented(request.headers()) else { return Ok(Self::Shared) };
+        if let (Ok(people), Some(known)) = (&people, last.recall(header))
+            && people.still_trusts(&known)
+        {
+            return people.identify(known).map(Self::Own);
+        }
+        match bearer(header) {
+            Some(token) if token.starts_with(tokens::PREFIX.as_bytes()) => {
+                let people = people?;
+                let verified = people.verify(token)?;
+                // A header of HTTP/1 never comes twice, and would keep the buffer that it lies in.
+                if request.version() == Version::HTTP_2 {
+                    last.keep(header, verified);
+                }
+                people.identify(verified).map(Self::Own)
+            }
+            Some(token) if token.starts_with(ADMIN_TOKEN_PREFIX.as_bytes()) => {
+                if is_local && people?.is_admin_token(token) {
+                    return Ok(Self::Own(Principal::Admin));
+                }
+                let rule = "an admin token is valid only at its own node, over loopback or at --admin-listen";
+                Err(ApiError::Forbidden(rule.to_owned()))
+            }
+            _ => Ok(Self::Shared),
+        }
+    }
+
+    /// Charges a logged-in client's work to its device, and to its account or the link that it came by.
+    pub(super) fn charge(self, people: &Directory, tasks: &Tasks) {
+        if let Self::Address { track, .. } = self {
+            tasks.charge_to_track(track);
+        }
+        let Self::Own(Principal::Person(claims)) = self else { return };
+        tasks.log_in(claims.device, || {
+            let invite = people.group.read(|shard| {
+                let guest =
+                    shard.people().get(claims.person).filter(|it| it.kind == Kind::Guest)?;
+                Some(guest.rooms.values().next()?.invite)
+            });
+            invite.map_or(Holder::Person(claims.person), Holder::Invite)
+        });
+    }
+
+    /// Has `next` answer, if the client may ask this. Without `people` there is nothing to judge.
+    pub(super) async fn serve<F: Future<Output = Response>>(
+        self,
+        people: Option<&Arc<Directory>>,
+        need: Need,
+        mut request: Request,
+        next: impl FnOnce(Request) -> F,
+    ) -> Result<Response, ApiError> {
+        let (people, principal) = match (people, self) {
+            (Some(people), Self::Own(principal)) => (people, principal),
+            (Some(people), Self::Shared) if need == Need::Operate => {
+                (people, Principal::Unverified)
+            }
+            (Some(people), Self::Shared) => {
+                request
+                    .extensions_mut()
+                    .insert(Requester::new(people.clone(), Principal::Unverified));
+                return Ok(next(request).await);
+            }
+            (_, Self::Address { secs_left, .. }) => {
+                return Ok(cached_by_all(next(request).await, secs_left));
+            }
+            _ => return Ok(next(request).await),
+        };
+        people.allows(&principal, need)?;
+        let who = Requester::new(people.clone(), principal);
+        if need == Need::Operate {
+            return Box::pin(operate(people, principal, who, request, next)).await;
+        }
+        if let Some(track) = track_of(&request) {
+            who.expect_hear(track?).await?;
+        }
+        request.extensions_mut().insert(who);
+        Ok(next(request).await)
+    }
+}
+
+/// A call that changes the cluster: it is judged by the newest state, and written to the audit log.
+async fn operate<F: Future<Output = Response>>(
+    people: &Directory,
+    principal: Principal,
+    who: Requester,
+    mut request: Request,
+    next: impl FnOnce(Request) -> F,
+) -> Result<Response, ApiError> {
+    if principal != Principal::Admin && request.uri().path() != SNAPSHOT_PATH {
+        people.catch_up().await?;
+        people.allows(&principal, Need::Operate)?;
+    }
+    let record = people.record(who.actor(), shown(request.uri().path()));
+    people.audit.write(&record, "asked").await;
+    request.extensions_mut().insert(who);
+    let response = next(request).await;
+    let headers = response.headers();
+    let error = headers.get(METADATA_KEY).or(headers.get("grpc-status"));
+    let outcome = error.and_then(|code| code.to_str().ok()).unwrap_or("ok").to_owned();
+    people.audit.write(&record, &outcome).await;
+    Ok(response)
+}
+
+/// The track that a request over plain HTTP asks for. A name in another spelling, which the router would decode, is none.
+fn track_of(request: &Request) -> Option<Result<TrackId, Denial>> {
+    let name = request.uri().path().strip_prefix("/audio/")?.split('/').next()?;
+    Some(parse_track(name).ok_or(Denial::TrackGone))
+}
+
+/// What never changes may be kept by a shared cache for as long as its address lasts.
+fn cached_by_all(mut response: Response, secs: i64) -> Response {
+    if let Some(rule) = response.headers_mut().get_mut(header::CACHE_CONTROL)
+        && rule.as_bytes().ends_with(b"immutable")
+        && let Ok(public) = HeaderValue::try_from(format!("public, max-age={secs}, immutable"))
+    {
+        *rule = public;
+        share_with_all(response.headers_mut());
+    }
+    response
+}

@@ -1,0 +1,33 @@
+//! A browser's download can't set headers, so that of a backup carries its access token in a cookie.
+
+use axum::extract::Request;
+use http::{HeaderMap, HeaderValue, Method, header};
+
+use crate::services::app_paths::BACKUP_PATH;
+
+const COOKIE: &str = "jam-download=";
+
+/// The `Set-Cookie` value for a request to [`BACKUP_PATH`]. Its default path is that of the login's cookie, also behind a proxy.
+pub fn download_cookie(headers: &HeaderMap) -> Option<String> {
+    let token = headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")?;
+    let is_https =
+        headers.get(header::ORIGIN).is_some_and(|it| it.as_bytes().starts_with(b"https:"));
+    let secure = if is_https { "; Secure" } else { "" };
+    Some(format!("{COOKIE}{token}; Max-Age=60; HttpOnly; SameSite=Strict{secure}"))
+}
+
+/// Copies the token to where every other request has it.
+pub(super) fn present_token(request: &mut Request) {
+    if request.uri().path() != BACKUP_PATH || request.method() != Method::GET {
+        return;
+    }
+    let lines = request.headers().get_all(header::COOKIE).into_iter();
+    let bearer = lines
+        .filter_map(|line| line.to_str().ok())
+        .flat_map(|line| line.split(';'))
+        .find_map(|cookie| cookie.trim().strip_prefix(COOKIE))
+        .and_then(|token| HeaderValue::try_from(format!("Bearer {token}")).ok());
+    if let Some(bearer) = bearer {
+        request.headers_mut().insert(header::AUTHORIZATION, bearer);
+    }
+}

@@ -1,0 +1,166 @@
+//! The keys from which app passwords are derived. Nodes pass them to each other directly, so no log or backup has them.
+//!
+//! A cluster normally has one. Two nodes may each create a first key at the same time, so nodes keep the union of what they have
+//! seen, and each password names its key. That needs no consensus.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use bytes::Bytes;
+use futures_util::future::join_all;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::raft::status::Member;
+use jam_engine::task::on_runtime::in_own_task;
+use jam_engine::task::poll;
+use jam_features::library::changes::Changes;
+use jam_proto::people::AppPassword;
+use jam_proto::shard::Shard;
+use jam_proto::wire::peer::v1::AppKeyRing;
+use jam_proto::wire::peer::v1::app_keys_client::AppKeysClient;
+use jam_proto::wire::peer::v1::app_keys_server::AppKeys;
+use jam_world::replace_secret;
+use tokio::sync::Mutex;
+use tokio::time::timeout;
+use tonic::{Request, Response, Status};
+
+use super::secret::Key;
+
+/// In the data folder: one key a line, in hex.
+const FILE: &str = "app-keys";
+const KEYS_MAX: usize = 256;
+const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// By id.
+type Ring = BTreeMap<u64, Key>;
+
+pub struct Keys {
+    changes: Changes,
+    /// What the file held when it was last read or written.
+    ring: ArcSwap<Ring>,
+    writing: Arc<Mutex<()>>,
+}
+
+impl Keys {
+    pub(super) fn new(changes: Changes) -> Self {
+        Self { changes, ring: ArcSwap::from_pointee(Ring::new()), writing: Arc::default() }
+    }
+
+    /// `None`: this node lacks its key.
+    pub(super) fn password(&self, stored: &AppPassword) -> Option<String> {
+        self.ring.load().get(&stored.key).map(|key| key.password(&stored.salt))
+    }
+
+    /// Fetches the keys that this node has missed, for as long as it is polled.
+    pub async fn follow(self: Arc<Self>) {
+        loop {
+            let (state, ring) = (self.changes.group.read(Shard::clone), self.ring.load_full());
+            let is_complete = state.people().app_passwords().all(|it| ring.contains_key(&it.key));
+            drop(state);
+            if !is_complete && let Err(error) = self.synchronize().await {
+                tracing::debug!(%error, "could not fetch the keys of app passwords");
+            }
+            poll::pause(CHECK_INTERVAL).await;
+        }
+    }
+
+    /// A key that a majority of the voters has on disk.
+    pub(super) async fn replicated_key(self: &Arc<Self>) -> Result<Key, ApiError> {
+        let this = self.clone();
+        in_own_task(async move {
+            this.store(Vec::new()).await?;
+            let known = this.ring.load().values().next().copied();
+            let key = known.unwrap_or_else(|| Key(rand::random()));
+            this.store(vec![key]).await?;
+            let too_few = "too few nodes have stored the key of app passwords; try again";
+            let is_replicated = this.synchronize().await?;
+            is_replicated.then_some(key).ok_or_else(|| ApiError::Unavailable(too_few.to_owned()))
+        })
+        .await
+    }
+
+    /// Exchanges keys with all members but edges. Returns whether a majority of the voters now has this node's.
+    pub(super) async fn synchronize(&self) -> Result<bool, ApiError> {
+        self.store(Vec::new()).await?;
+        let mut members = self.changes.group.status().members;
+        // An edge fetches the keys that it lacks.
+        members.retain(|member| !member.is_edge());
+        let answers = join_all(members.iter().map(|member| self.exchange_with(member))).await;
+        let voters = members.iter().filter(|member| member.voter).count();
+        let holders =
+            members.iter().zip(&answers).filter(|(it, keys)| it.voter && keys.is_some()).count();
+        let keys: Vec<Key> = answers.into_iter().flatten().flatten().collect();
+        self.store(keys).await?;
+        Ok(holders > voters / 2)
+    }
+
+    async fn exchange_with(&self, member: &Member) -> Option<Vec<Key>> {
+        if member.id == self.changes.group.status().id {
+            return Some(Vec::new());
+        }
+        let links = self.changes.forwarder.links();
+        let mut request = links.request(self.to_wire());
+        self.changes.group.sign(member.id, request.metadata_mut()).ok()?;
+        let mut client = AppKeysClient::new(links.to(&member.addresses.peers).ok()?);
+        let answer = timeout(EXCHANGE_TIMEOUT, client.exchange(request)).await.ok()?.ok()?;
+        Some(from_wire(answer.get_ref()))
+    }
+
+    /// Makes the file and the memory hold the union of both and of `new`.
+    async fn store(&self, mut new: Vec<Key>) -> Result<(), ApiError> {
+        let writing = self.writing.clone().lock_owned().await;
+        new.extend(self.ring.load().values().copied());
+        let stored = self.changes.people.in_folder(move |disk, data| {
+            let path = data.join(FILE);
+            let mut ring = match disk.read(&path) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ring::new(),
+                read => parse(&read?),
+            };
+            let count = ring.len();
+            ring.extend(new.into_iter().map(|key| (key.id(), key)));
+            if ring.len() > KEYS_MAX {
+                return Err(io::Error::other("it would have too many keys"));
+            }
+            if ring.len() > count {
+                let text: String = ring.values().map(|key| hex::encode(key.0) + "\n").collect();
+                replace_secret(disk, &path, text.as_bytes())?;
+            }
+            // The lock lasts as long as the write, also if the caller has given up.
+            Ok((ring, writing))
+        });
+        let (ring, _writing) = stored.await.map_err(|error| {
+            ApiError::Unavailable(format!("this node can't use its file {FILE}: {error}"))
+        })?;
+        self.ring.store(Arc::new(ring));
+        Ok(())
+    }
+
+    fn to_wire(&self) -> AppKeyRing {
+        let ring = self.ring.load();
+        AppKeyRing { keys: ring.values().map(|key| Bytes::copy_from_slice(&key.0)).collect() }
+    }
+}
+
+#[tonic::async_trait]
+impl AppKeys for Keys {
+    async fn exchange(&self, request: Request<AppKeyRing>) -> Result<Response<AppKeyRing>, Status> {
+        self.changes.group.admit(request.metadata())?;
+        let keys = from_wire(request.get_ref());
+        self.store(keys).await?;
+        Ok(Response::new(self.to_wire()))
+    }
+}
+
+fn from_wire(ring: &AppKeyRing) -> Vec<Key> {
+    ring.keys.iter().filter_map(|key| Key::parse(key)).collect()
+}
+
+/// Skips damaged lines. Their keys are then fetched like any others that are missing.
+fn parse(file: &[u8]) -> Ring {
+    let lines = file.split(u8::is_ascii_whitespace);
+    let keys = lines.filter_map(|line| Key::parse(&hex::decode(line).ok()?));
+    keys.map(|key| (key.id(), key)).collect()
+}

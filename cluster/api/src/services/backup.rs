@@ -1,0 +1,113 @@
+//! For operators: the state and the songs of the cluster, in pieces that are made as the connection takes them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::stream;
+use futures_util::{StreamExt, TryFutureExt, TryStreamExt};
+use jam_backup::state_pieces;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::metrics::last_backup;
+use jam_people::Requester;
+use jam_proto::ids::ContentHash;
+use jam_proto::people::{Actor, Denial};
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::{BackupHead, BackupPiece, FetchRequest};
+use jam_songs::blobs::Blobs;
+use prost::Message;
+use tonic::Status;
+
+use super::cluster::{ClusterService, Pieces};
+
+/// Less than `jam` waits for one attempt.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
+
+impl ClusterService {
+    /// Until a cluster has an operator, whoever may listen runs it. That must not open password hashes and private rooms.
+    pub(super) fn expect_trusted(&self, who: &Requester) -> Result<(), ApiError> {
+        let has_people = self.group.read(|shard| shard.people().iter().next().is_some());
+        match who.actor() {
+            Actor::Anonymous if has_people => Err(Denial::NeedsOperator.into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// A state that has all that was acknowledged before the call.
+    pub async fn current(&self) -> Result<(BackupHead, Shard), ApiError> {
+        self.forwarder.catch_up(CATCH_UP_TIMEOUT).await?;
+        let (index, shard) = self.group.read_at(|index, shard| (index, shard.clone()));
+        Ok((BackupHead { index, ..self.head() }, shard))
+    }
+
+    /// The same in pieces.
+    pub(super) async fn current_state(&self) -> Result<Pieces, ApiError> {
+        let (head, shard) = self.current().await?;
+        Ok(self.pieces_of(shard, head))
+    }
+
+    /// All that this node has, once the majority is gone.
+    pub(super) async fn last_state(&self) -> Result<Pieces, ApiError> {
+        if !self.group.lacks_majority() {
+            return Err(ApiError::Invalid(
+                "this node reaches a majority, so nothing has to be recovered; `jam cluster replace` replaces a lost node"
+                    .to_owned(),
+            ));
+        }
+        let log = self.group.whole_log().await.map_err(|error| {
+            ApiError::Unavailable(format!("this node can't read its log: {error}"))
+        })?;
+        let head = BackupHead { index: log.index, unconfirmed: log.unconfirmed, ..self.head() };
+        Ok(self.pieces_of(log.shard, head))
+    }
+
+    /// These songs, one after the other.
+    pub(super) fn songs(&self, ids: &[Vec<u8>]) -> Result<Pieces, ApiError> {
+        let ids = ids.iter().map(|id| ContentHash::from_wire(id));
+        let (ids, blobs) = (ids.collect::<Result<Vec<_>, _>>()?, self.blobs.clone());
+        let songs = stream::iter(ids).then(move |id| song(blobs.clone(), id));
+        Ok(songs.flatten().boxed())
+    }
+
+    /// The pieces of a song; none, if no node gives it.
+    pub fn song(&self, id: ContentHash) -> impl Future<Output = Pieces> + use<> {
+        song(self.blobs.clone(), id)
+    }
+
+    pub async fn note_success(&self) -> Result<(), ApiError> {
+        let (world, data) = (&self.reporter.world, self.reporter.data.clone());
+        let (disk, now) = (world.disk.clone(), world.clock.unix_secs());
+        let noted = world.try_blocking(move || last_backup::note(disk.as_ref(), &data, now)).await;
+        noted.map_err(|error| ApiError::Unavailable(format!("this node can't write: {error}")))
+    }
+
+    fn head(&self) -> BackupHead {
+        BackupHead {
+            cluster_id: self.cluster_id.clone(),
+            place: self.group.place(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            taken_unix: self.reporter.world.clock.unix_secs(),
+            ..BackupHead::default()
+        }
+    }
+
+    /// The answer begins at once. Encoding a large state takes seconds, and all other work goes before it.
+    fn pieces_of(&self, shard: Shard, head: BackupHead) -> Pieces {
+        let world = self.reporter.world.clone();
+        let encoded = async move {
+            let bytes = world.heavy(move || shard.to_wire().encode_to_vec()).await;
+            let bytes = bytes.map_err(|error| ApiError::Unavailable(error.to_string()))?;
+            Ok::<_, Status>(stream::iter(state_pieces(head, bytes.into()).map(Ok)))
+        };
+        encoded.try_flatten_stream().boxed()
+    }
+}
+
+async fn song(blobs: Arc<Blobs>, id: ContentHash) -> Pieces {
+    let request = FetchRequest { id: id.to_wire(), offset: 0, length: 0 };
+    let Some(song_bytes) = blobs.length(&id) else { return stream::empty().boxed() };
+    let Ok(chunks) = blobs.read_anywhere(id, song_bytes, &request).await else {
+        return stream::empty().boxed();
+    };
+    let piece = move |data| BackupPiece { head: None, song: id.to_wire(), song_bytes, data };
+    chunks.map_ok(move |chunk| piece(chunk.data)).boxed()
+}

@@ -1,0 +1,236 @@
+//! Join tokens: an operator gets one from the founder, and a new node exchanges it there for an id and a certificate.
+
+pub mod issuer;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::net::peers::{self, is_forwarded};
+use jam_proto::limits::PLACE_MAX;
+use jam_proto::shard::{Shard, VACANT};
+use jam_proto::wire::peer::v1::enrollment_server::Enrollment;
+use jam_proto::wire::peer::v1::{EnrollReply, EnrollRequest, EnrolledPeer};
+use jam_proto::wire::v1::cluster_server::Cluster;
+use jam_proto::wire::v1::machines_client::MachinesClient;
+use jam_proto::wire::v1::machines_server::Machines;
+use jam_proto::wire::v1::{AddRequest, InviteMachineReply, InviteMachineRequest};
+use tonic::{Request, Response, Status};
+
+use self::issuer::{Enrolled, Issuer, LIFETIME, Ledger};
+use super::cluster::ClusterService;
+use crate::config::JoinToken;
+use crate::config::node_file::FOUNDER;
+
+/// A request holds two secrets, and anybody can send one.
+pub const REQUEST_BYTES_MAX: usize = 256;
+const TOKEN_SECS_MAX: u32 = 24 * 3600;
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
+/// Without a quorum the founder can't rule out that a node was removed. But nodes whose certificates have expired need new ones to
+/// form a quorum, so they get short ones.
+const UNCONFIRMED_LIFETIME: Duration = Duration::from_secs(3600);
+
+/// How a node was set up.
+#[derive(Clone)]
+pub enum Setup {
+    /// By `--id` and `--peers`.
+    Manual,
+    Founder(Arc<Issuer>),
+    Joined,
+}
+
+/// The `Machines` and `Enrollment` services.
+#[derive(Clone)]
+pub struct EnrollmentService {
+    pub cluster: ClusterService,
+    pub setup: Setup,
+    /// Whether clients reach this node by HTTPS.
+    pub is_https: bool,
+}
+
+#[tonic::async_trait]
+impl Machines for EnrollmentService {
+    async fn invite(
+        &self,
+        request: Request<InviteMachineRequest>,
+    ) -> Result<Response<InviteMachineReply>, Status> {
+        let asked = *request.get_ref();
+        if !(1..=TOKEN_SECS_MAX).contains(&asked.lifetime_secs) {
+            return Err(invalid("a join token lasts from 1 second to 24 hours"));
+        }
+        let reply = match self.setup.clone() {
+            Setup::Founder(issuer) => {
+                uncancelled(new_token(issuer, self.founder_address()?, asked.lifetime_secs)).await?
+            }
+            Setup::Joined if !is_forwarded(&request) => {
+                let links = self.cluster.forwarder.links();
+                let mut founder = MachinesClient::new(links.to(&self.founder_address()?)?);
+                let reply = founder.invite(links.request(asked)).await.map_err(|status| {
+                    ApiError::NodeSilent(format!(
+                        "only the founder, node {FOUNDER}, can create a join token ({}); start it and try again",
+                        status.message()
+                    ))
+                });
+                reply?.into_inner()
+            }
+            _ => {
+                return Err(invalid(
+                    "join tokens need a cluster that was started by `jam host` or `jamd --found`; use `jam cluster add` for this one",
+                ));
+            }
+        };
+        Ok(Response::new(reply))
+    }
+}
+
+#[tonic::async_trait]
+impl Enrollment for EnrollmentService {
+    async fn enroll(
+        &self,
+        request: Request<EnrollRequest>,
+    ) -> Result<Response<EnrollReply>, Status> {
+        let Setup::Founder(issuer) = self.setup.clone() else {
+            return Err(invalid("this node is not the founder of a cluster"));
+        };
+        uncancelled(self.clone().certify(issuer, request.into_inner())).await.map(Response::new)
+    }
+}
+
+impl EnrollmentService {
+    fn founder_address(&self) -> Result<String, Status> {
+        let founder =
+            self.cluster.group.status().members.into_iter().find(|it| it.place == FOUNDER);
+        founder.map(|it| self.cluster.group.peer_address(&it)).ok_or_else(|| {
+            invalid("the founder, which held the CA, was removed; to add machines, restore a backup and start it with `jamd --found`")
+        })
+    }
+
+    async fn certify(
+        self,
+        issuer: Arc<Issuer>,
+        request: EnrollRequest,
+    ) -> Result<EnrollReply, Status> {
+        let mut ledger = issuer.ledger.lock().await;
+        let (credential, group) = (hash(&request.credential), &self.cluster.group);
+        let mut node = match ledger.nodes.get(&credential) {
+            Some(known) => *known,
+            None => self.redeem(&issuer, &mut ledger, &request).await?,
+        };
+        let is_current = self.cluster.forwarder.catch_up(CATCH_UP_TIMEOUT).await.is_ok();
+        let is_removed = group.read(|shard| {
+            shard.replacement(node.id) == Some(VACANT)
+                || node.raft_id.is_some_and(|id| shard.is_superseded(id))
+        });
+        if is_removed {
+            let why = format!(
+                "node {} was removed from the cluster; to join again, pass a new token to --join",
+                node.id
+            );
+            return Err(ApiError::Forbidden(why).into());
+        }
+        if node.raft_id.is_none() {
+            let add = Request::new(AddRequest {
+                node: node.id,
+                address: String::new(),
+                is_edge: node.is_edge,
+            });
+            node.raft_id = Some(self.cluster.add(add).await?.into_inner().id);
+            issuer.record(&mut ledger, |it| it.nodes.extend([(credential, node)])).await?;
+        }
+        let identity_pem =
+            issuer.issue(node.id, if is_current { LIFETIME } else { UNCONFIRMED_LIFETIME });
+        let identity_pem =
+            identity_pem.map_err(|error| ApiError::Unavailable(error.to_string()))?;
+        tracing::info!(node = node.id, "issued a certificate");
+        let members = group.status().members.into_iter();
+        let peers = members
+            .filter(|it| !it.is_edge())
+            .map(|it| EnrolledPeer { node: it.place, address: group.peer_address(&it) })
+            .collect();
+        Ok(EnrollReply { node: node.id, identity_pem, ca_pem: issuer.ca_pem.clone(), peers })
+    }
+
+    /// Uses a token up, and assigns a node id to the request's credential.
+    async fn redeem(
+        &self,
+        issuer: &Issuer,
+        ledger: &mut Ledger,
+        request: &EnrollRequest,
+    ) -> Result<Enrolled, Status> {
+        let (invite, group) = (hash(&request.invite), &self.cluster.group);
+        if ledger.invites.get(&invite).is_none_or(|expires| *expires <= issuer.now_unix()) {
+            let why = "the join token has expired or was already used; get a new one with `jam cluster invite`";
+            return Err(ApiError::Forbidden(why.to_owned()).into());
+        }
+        if request.credential.len() != 32 {
+            return Err(invalid("a node's credential has 32 bytes"));
+        }
+        if request.assumes_plaintext && self.is_https {
+            return Err(invalid(
+                "this cluster serves its clients by HTTPS; add --domain, or --cert and --key, or --insecure-listen behind a proxy",
+            ));
+        }
+        self.cluster.forwarder.catch_up(CATCH_UP_TIMEOUT).await?;
+        if request.level < group.read(Shard::level).0 {
+            return Err(invalid(
+                "this version of Jam is too old for the cluster; install the one that the other machines run",
+            ));
+        }
+        if request.is_edge {
+            self.cluster.expect_edge_level().await?;
+        }
+        // Ids are never reused: a removed node may still hold a certificate for its id.
+        let is_new = |id: &u64| {
+            group.read(|shard| shard.replacement(*id).is_none())
+                && ledger.nodes.values().all(|it| it.id != *id)
+        };
+        let id = (FOUNDER + 1..=PLACE_MAX).find(is_new).ok_or_else(|| {
+            invalid("this cluster has used all node ids; restore a backup and start it with `jamd --found`")
+        })?;
+        let node = Enrolled { id, raft_id: None, is_edge: request.is_edge };
+        let redeem = |ledger: &mut Ledger| {
+            ledger.invites.remove(&invite);
+            ledger.nodes.insert(hash(&request.credential), node);
+        };
+        issuer.record(ledger, redeem).await?;
+        Ok(node)
+    }
+}
+
+async fn new_token(
+    issuer: Arc<Issuer>,
+    address: String,
+    lifetime_secs: u32,
+) -> Result<InviteMachineReply, Status> {
+    let token = JoinToken {
+        founder: peers::parse(&address)?,
+        ca: issuer.fingerprint,
+        secret: rand::random(),
+    };
+    let mut ledger = issuer.ledger.lock().await;
+    let expires_unix = issuer.now_unix() + i64::from(lifetime_secs);
+    issuer
+        .record(&mut ledger, |it| it.invites.extend([(hash(&token.secret), expires_unix)]))
+        .await?;
+    Ok(InviteMachineReply {
+        token: token.reveal(),
+        expires_unix,
+        address,
+        room: issuer.party().await?,
+    })
+}
+
+/// A caller that hangs up must not release the ledger's lock while its file is being written.
+async fn uncancelled<T: Send + 'static>(
+    work: impl Future<Output = Result<T, Status>> + Send + 'static,
+) -> Result<T, Status> {
+    tokio::spawn(work).await.map_err(|error| ApiError::Unavailable(error.to_string()))?
+}
+
+fn hash(secret: &[u8]) -> String {
+    blake3::hash(secret).to_string()
+}
+
+fn invalid(why: &str) -> Status {
+    ApiError::Invalid(why.to_owned()).into()
+}

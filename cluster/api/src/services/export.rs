@@ -1,0 +1,108 @@
+//! The `DataExport` service: everything stored about the caller, as one JSON document with a record on each line.
+//!
+//! It reads through the other services, which check the rights. A part holds one of their pages, and the cursor holds all progress,
+//! so an export of any size needs little memory and survives the loss of a node.
+
+mod account;
+mod cursor;
+mod lists;
+
+use std::sync::Arc;
+
+use http::Extensions;
+use jam_features::library::changes::Changes;
+use jam_features::library::playlists::PlaylistService;
+use jam_features::library::radio::Recommender;
+use jam_features::listening::plays::PlaysService;
+use jam_features::listening::podcasts::PodcastsService;
+use jam_people::Requester;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::playlists::User;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::data_export_server::DataExport;
+use jam_proto::wire::v1::{DataExportPart, DataExportRequest};
+use tonic::metadata::MetadataMap;
+use tonic::{Code, Request, Response, Status};
+
+use self::cursor::Cursor;
+use super::accounts::AccountsService;
+use super::app_passwords::AppPasswords;
+
+/// How often playlists and likes are read again because they changed between two parts.
+const RESTARTS_MAX: u32 = 10;
+
+pub struct ExportService {
+    pub changes: Changes,
+    pub accounts: AccountsService,
+    pub app_passwords: Arc<AppPasswords>,
+    pub playlists: Arc<PlaylistService>,
+    pub plays: Arc<PlaysService>,
+    pub podcasts: PodcastsService,
+    pub radio: Recommender,
+}
+
+/// Whose data is read.
+struct Caller {
+    extensions: Extensions,
+    /// Counts only without a login.
+    name: String,
+}
+
+impl Caller {
+    fn request<T>(&self, message: T) -> Request<T> {
+        Request::from_parts(MetadataMap::new(), self.extensions.clone(), message)
+    }
+}
+
+#[tonic::async_trait]
+impl DataExport for ExportService {
+    async fn read(
+        &self,
+        request: Request<DataExportRequest>,
+    ) -> Result<Response<DataExportPart>, Status> {
+        let (_, extensions, DataExportRequest { cursor, user }) = request.into_parts();
+        let caller = Caller { extensions, name: user };
+        if !cursor.is_empty() {
+            return self.resume(&caller, Cursor::parse(&cursor)?).await.map(Response::new);
+        }
+        let text = self.account(&caller).await?;
+        let next = Cursor::start(self.revision(&caller).await?, 0).encode();
+        Ok(Response::new(DataExportPart { index: 0, text, next }))
+    }
+}
+
+impl ExportService {
+    /// Playlists, likes and follows are all of one revision, so no entry is left out or listed twice.
+    async fn resume(&self, caller: &Caller, mut at: Cursor) -> Result<DataExportPart, Status> {
+        if !at.list.has_revision() {
+            return self.part(caller, at).await;
+        }
+        while at.restarts <= RESTARTS_MAX {
+            let part = self.part(caller, at).await;
+            // Compared before any error counts, because a playlist may just have been deleted.
+            let revision = self.revision(caller).await?;
+            if revision == at.revision {
+                return part;
+            }
+            at = Cursor::start(revision, at.restarts + 1);
+        }
+        let why = "your playlists keep changing while they are read; try again";
+        Err(ErrorCode::Changed.status_as(Code::FailedPrecondition, why))
+    }
+
+    /// A hash that also covers the playlists of music folders, because they shift the offsets of the caller's own.
+    async fn revision(&self, caller: &Caller) -> Result<u64, Status> {
+        let user = User::new(Requester::of(&caller.extensions).person(), &caller.name);
+        let state = self.changes.group.read(Shard::clone);
+        let hash = move || {
+            let (mut hasher, mut bytes) = (blake3::Hasher::new(), [0; 8]);
+            hasher.update(&state.playlists().revision_for(&user).to_le_bytes());
+            for list in state.playlists_shown_to(&user) {
+                hasher.update(&list.revision.to_le_bytes());
+            }
+            hasher.finalize_xof().fill(&mut bytes);
+            u64::from_le_bytes(bytes)
+        };
+        Ok(self.changes.compute(hash).await?)
+    }
+}

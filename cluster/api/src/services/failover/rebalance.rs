@@ -1,0 +1,210 @@
+//! The leader asks the members what they hold, and commits the voters that [`plan`] chooses.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::group::forward::{Forwarder, Leader, RequestKind};
+use jam_engine::group::shard::{Group, Member};
+use jam_engine::net::peers::judge;
+use jam_proto::shard::Shard;
+use jam_proto::wire::peer::v1::votes_client::VotesClient;
+use jam_proto::wire::peer::v1::votes_server::Votes;
+use jam_proto::wire::peer::v1::{
+    ReadinessReply, ReadinessRequest, RebalanceReply, RebalanceRequest,
+};
+use jam_proto::wire::v1::cluster_client::ClusterClient;
+use jam_proto::wire::v1::{InspectRequest, ShowFailoverReply};
+use jam_songs::blobs::Blobs;
+use jam_world::World;
+use tokio::time::{Instant, sleep, timeout};
+use tonic::{Code, Request, Response, Status};
+
+use super::plan::{self, Candidate, Kept, Survey};
+use super::survival;
+
+const TIMEOUT: Duration = Duration::from_secs(5);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
+const APPLY_TIMEOUT: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// Voters may have to stay for months, and each attempt has all members look at their songs.
+const PAUSE_WHILE_KEPT: Duration = Duration::from_secs(3);
+
+/// The `Votes` service, and its client.
+#[derive(Clone)]
+pub struct Rebalancer {
+    pub world: World,
+    pub group: Group,
+    pub forwarder: Forwarder,
+    pub blobs: Arc<Blobs>,
+}
+
+#[tonic::async_trait]
+impl Votes for Rebalancer {
+    async fn readiness(
+        &self,
+        request: Request<ReadinessRequest>,
+    ) -> Result<Response<ReadinessReply>, Status> {
+        self.group.admit(request.metadata())?;
+        self.own_report(request.get_ref().applied_min).await.map(Response::new)
+    }
+
+    async fn rebalance(
+        &self,
+        _: Request<RebalanceRequest>,
+    ) -> Result<Response<RebalanceReply>, Status> {
+        Ok(Response::new(self.rebalance_here().await?))
+    }
+}
+
+impl Rebalancer {
+    pub async fn rebalance_at_leader(&self) -> Result<RebalanceReply, ApiError> {
+        let attempt = |leader| async move {
+            let Leader::There(leader) = leader else { return self.rebalance_here().await };
+            let request = self.forwarder.links().request(RebalanceRequest {});
+            let reply = VotesClient::new(leader.channel).rebalance(request).await;
+            reply.map(Response::into_inner).map_err(|status| judge(&status))
+        };
+        self.forwarder.at_leader(RequestKind::Edit, Instant::now() + TIMEOUT, attempt).await
+    }
+
+    pub(super) async fn rebalance_if_due(&self) -> Result<(), ApiError> {
+        let status = self.group.status();
+        if !status.leads_with_lease {
+            return Ok(());
+        }
+        // A node that was elected during a change may have finished its own demotion.
+        if status.members.iter().any(|it| it.id == status.id && !it.voter) {
+            self.group.hand_over().await;
+        } else if self.is_due() && !self.rebalance_here().await?.kept_because.is_empty() {
+            sleep(PAUSE_WHILE_KEPT).await;
+        }
+        Ok(())
+    }
+
+    fn is_due(&self) -> bool {
+        let machines: Vec<_> = self.members().iter().map(|it| self.candidate(it)).collect();
+        self.group.read(Shard::grows_by_tokens) && plan::is_due(&machines)
+    }
+
+    async fn rebalance_here(&self) -> Result<RebalanceReply, ApiError> {
+        let _turn = self.group.rebalancing().lock().await;
+        self.group.read_barrier(TIMEOUT).await?;
+        let settled = self.group.settled_voters().await?;
+        let voters = settled.voters();
+        if !self.is_due() {
+            return Ok(RebalanceReply { voters, ..Default::default() });
+        }
+        let applied = self.group.read_at(|index, _| index);
+        let survey = self.survey(applied).await;
+        let chosen = match plan::choose(&survey.machines, applied) {
+            Ok(chosen) => chosen,
+            Err(Kept { because, is_waiting }) => {
+                return Ok(RebalanceReply { voters, kept_because: because, is_waiting });
+            }
+        };
+        let ready: Vec<&Candidate> =
+            chosen.iter().copied().filter(|it| it.is_ready(applied)).collect();
+        if chosen.iter().all(|it| it.node != survey.own)
+            && let Some(heir) = ready.iter().find(|it| it.is_voter)
+        {
+            let transferred = self.group.transfer(heir.raft_id, TIMEOUT).await;
+            transferred.map_err(|error| ApiError::Unavailable(error.to_string()))?;
+            return Err(ApiError::NotLeader);
+        }
+        let holders: Vec<_> =
+            ready.iter().filter_map(|it| Some((it.raft_id, it.report?.applied))).collect();
+        let voters: Vec<u64> = chosen.iter().map(|it| it.raft_id).collect();
+        self.group.replace_voters(&settled, &voters, &holders).await?;
+        let nodes = Vec::from_iter(chosen.iter().map(|it| it.node));
+        tracing::info!(voters = ?nodes, "the votes have moved");
+        Ok(RebalanceReply { voters, ..Default::default() })
+    }
+
+    pub async fn survival(&self) -> ShowFailoverReply {
+        survival::describe(&self.survey(0).await)
+    }
+
+    /// Asks every member but the edges. Each has a moment to apply the log up to `applied_min`.
+    async fn survey(&self, applied_min: u64) -> Survey {
+        let (members, voter_sets) = (self.members(), self.group.voter_sets());
+        let asking = members.iter().map(|member| async move {
+            Candidate {
+                report: self.report_of(member, applied_min).await,
+                ..self.candidate(member)
+            }
+        });
+        Survey { own: self.group.place(), machines: join_all(asking).await, voter_sets }
+    }
+
+    fn members(&self) -> Vec<Member> {
+        let mut members = self.group.status().members;
+        members.retain(|it| !it.is_edge());
+        members.sort_by_key(|it| it.place);
+        members
+    }
+
+    fn candidate(&self, member: &Member) -> Candidate {
+        self.group.read(|shard| {
+            let record = shard.machine(member.id).cloned().unwrap_or_default();
+            let name = Some(record.name).filter(|name| !name.is_empty());
+            Candidate {
+                raft_id: member.id,
+                node: member.place,
+                name: name.unwrap_or_else(|| format!("node {}", member.place)),
+                is_voter: member.voter,
+                is_personal: record.is_personal,
+                is_off_duty: shard.is_off_duty(member.id) || shard.is_superseded(member.id),
+                ends_party: record.ends_party,
+                has_music: shard.library().sources().any(|(_, it)| it.node == member.place),
+                report: None,
+            }
+        })
+    }
+
+    /// `None`: the member does not answer.
+    pub async fn report_of(&self, member: &Member, applied_min: u64) -> Option<ReadinessReply> {
+        if member.id == self.group.status().id {
+            return self.own_report(applied_min).await.ok();
+        }
+        if self.group.is_known_absent(member) && self.group.read(|it| it.is_off_duty(member.id)) {
+            return None;
+        }
+        let limit = self.group.timeout_for(member.id, REPORT_TIMEOUT);
+        timeout(limit, self.ask(member, applied_min)).await.ok()?
+    }
+
+    async fn ask(&self, member: &Member, applied_min: u64) -> Option<ReadinessReply> {
+        let links = self.forwarder.links();
+        // With the longer timeouts of a learner, since a slow answer must not pass for a lost machine.
+        let channel = links.to_member(&self.group.peer_address(member), false).ok()?;
+        let mut request = links.request(ReadinessRequest { applied_min });
+        self.group.sign(member.id, request.metadata_mut()).ok()?;
+        match VotesClient::new(channel.clone()).readiness(request).await {
+            Ok(reply) => Some(reply.into_inner()),
+            // An older build.
+            Err(status) if status.code() == Code::Unimplemented => {
+                let reply =
+                    ClusterClient::new(channel).inspect(links.request(InspectRequest {})).await;
+                let report =
+                    reply.ok()?.into_inner().reports.pop().filter(|it| it.id == member.id)?;
+                let (applied, songs_missing) = (report.applied, report.songs_missing);
+                Some(ReadinessReply { applied, songs_missing, is_stalled: report.stall.is_some() })
+            }
+            Err(_) => None,
+        }
+    }
+
+    async fn own_report(&self, applied_min: u64) -> Result<ReadinessReply, Status> {
+        let deadline = Instant::now() + APPLY_TIMEOUT;
+        while self.group.read_at(|index, _| index) < applied_min && Instant::now() < deadline {
+            sleep(POLL_INTERVAL).await;
+        }
+        let (applied, state) = self.group.read_at(|index, shard| (index, shard.clone()));
+        let blobs = self.blobs.clone();
+        let songs_missing =
+            self.world.blocking(move || blobs.lacking_essential(&state).files).await?;
+        Ok(ReadinessReply { applied, songs_missing, is_stalled: self.group.stall().is_some() })
+    }
+}

@@ -1,0 +1,76 @@
+//! For operators: what each member says of itself. It needs no quorum.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use jam_engine::group::forward::Asked;
+use jam_engine::group::shard::Member;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::shard::VACANT;
+use jam_proto::wire::v1::cluster_client::ClusterClient;
+use jam_proto::wire::v1::{InspectReply, InspectRequest, NodeReport};
+use tokio::time::{Instant, timeout};
+use tonic::Status;
+
+use super::cluster::ClusterService;
+
+/// Leaves a member the time that it gives its disk.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+
+impl ClusterService {
+    /// This node's own report, for another node.
+    pub(super) async fn inspect_here(&self) -> InspectReply {
+        let reports = vec![self.reporter.report().await];
+        InspectReply { status: Some(self.own_status()), reports, ..InspectReply::default() }
+    }
+
+    /// The reports of all members that answer.
+    pub(super) async fn inspect_all(&self) -> InspectReply {
+        let members = self.group.status().members;
+        let reports = join_all(members.iter().map(|member| self.report_of(member)));
+        let (status, reports) = tokio::join!(self.status_from(&members), reports);
+        let waits = |node| node != VACANT && members.iter().all(|member| member.id != node);
+        let waiting = self.group.read(|shard| {
+            shard.replacements().filter(|(_, node)| waits(*node)).map(|(place, _)| place).collect()
+        });
+        let mut reply = InspectReply { status: Some(status), waiting, ..InspectReply::default() };
+        for (member, report) in members.iter().zip(reports) {
+            match report {
+                Ok(report) => reply.reports.extend(report),
+                Err(error) if ErrorCode::of(&error) == Some(ErrorCode::PeerToken) => {
+                    reply.refusing.push(member.id);
+                }
+                // The status says whether it is alive. An older build gives no report.
+                Err(_) => {}
+            }
+        }
+        reply
+    }
+
+    /// `None`: the member does not answer in time, or somebody else answers at its address.
+    pub(super) async fn report_of(&self, member: &Member) -> Result<Option<NodeReport>, Status> {
+        if member.id == self.group.status().id {
+            return Ok(Some(self.reporter.report().await));
+        }
+        let links = self.forwarder.links();
+        let mut client =
+            ClusterClient::new(links.to_member(&member.addresses.peers, member.voter)?);
+        let limit = self.group.timeout_for(member.id, REPORT_TIMEOUT);
+        let asked = timeout(limit, client.inspect(links.request(InspectRequest {})));
+        let Ok(reply) = asked.await else { return Ok(None) };
+        let InspectReply { status, reports, .. } = reply?.into_inner();
+        let is_ours = status.is_some_and(|status| status.cluster_id == self.cluster_id);
+        let Some(report) = reports.into_iter().find(|report| is_ours && report.id == member.id)
+        else {
+            return Ok(None);
+        };
+        Ok(Some(NodeReport { round_trip_ns: self.round_trip_ns(member).await, ..report }))
+    }
+
+    /// Times a call of its own: the connection is open by now, and the answer waits for no disk.
+    async fn round_trip_ns(&self, member: &Member) -> Option<i64> {
+        let began = Instant::now();
+        let Asked::Answers(_) = self.forwarder.ask(member).await else { return None };
+        i64::try_from(began.elapsed().as_nanos()).ok()
+    }
+}

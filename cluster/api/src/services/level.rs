@@ -1,0 +1,84 @@
+//! Raising and holding the cluster's feature level on request.
+
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
+use jam_engine::group::shard::RaiseError;
+use jam_engine::net::peers::{is_forwarded, judge};
+use jam_proto::level::FeatureLevel;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::cluster_client::ClusterClient;
+use jam_proto::wire::v1::{HoldLevelReply, HoldLevelRequest, RaiseLevelReply, RaiseLevelRequest};
+use tokio::time::Instant;
+use tonic::{Request, Response, Status};
+
+use super::cluster::ClusterService;
+
+const RAISE_TIMEOUT: Duration = Duration::from_secs(8);
+
+impl ClusterService {
+    /// Raises the level here if this node leads, else at the leader. Asking again does no harm.
+    pub(super) async fn raise_at_leader(
+        &self,
+        request: Request<RaiseLevelRequest>,
+    ) -> Result<Response<RaiseLevelReply>, Status> {
+        let (forwarded, force) = (is_forwarded(&request), request.get_ref().force);
+        if forwarded {
+            return Ok(Response::new(self.raise_here(force).await?));
+        }
+        let raised = self.forwarder.at_leader(
+            RequestKind::Read,
+            Instant::now() + RAISE_TIMEOUT,
+            |leader| async move {
+                match leader {
+                    Leader::Here => self.raise_here(force).await,
+                    Leader::There(LeaderEndpoint { channel, .. }) => {
+                        let request = self.forwarder.links().request(RaiseLevelRequest { force });
+                        let reply = ClusterClient::new(channel).raise_level(request).await;
+                        reply.map(Response::into_inner).map_err(|status| judge(&status))
+                    }
+                }
+            },
+        );
+        Ok(Response::new(raised.await?))
+    }
+
+    async fn raise_here(&self, force: bool) -> Result<RaiseLevelReply, ApiError> {
+        match self.group.raise_level(force).await {
+            Ok(level) => Ok(RaiseLevelReply { level: level.0 }),
+            Err(RaiseError::Held(held)) => Err(ApiError::LevelHeld(held.to_string())),
+            // An outcome that is not known shows at the next try.
+            Err(RaiseError::Propose(error)) => Err(error.into()),
+        }
+    }
+
+    /// Holds the level here if this node leads, else at the leader. Asking again does no harm.
+    pub(super) async fn hold_at_leader(
+        &self,
+        request: Request<HoldLevelRequest>,
+    ) -> Result<Response<HoldLevelReply>, Status> {
+        let here = |_| self.hold_here();
+        self.at_leader(
+            request,
+            here,
+            |mut leader, asked| async move { leader.hold_level(asked).await },
+        )
+        .await
+    }
+
+    async fn hold_here(&self) -> Result<HoldLevelReply, ApiError> {
+        self.group.read_barrier(RAISE_TIMEOUT).await?;
+        let in_force = self.group.read(Shard::level);
+        if in_force < FeatureLevel::HOLD {
+            return Err(ApiError::LevelHeld(format!(
+                "the log can hold a feature level from level {} on; to stay at level {in_force}, start the nodes with --level-max \
+                 {in_force}",
+                FeatureLevel::HOLD
+            )));
+        }
+        let level = self.group.hold_level(true).await?;
+        tracing::info!(%level, "an operator holds the feature level");
+        Ok(HoldLevelReply { level: level.0 })
+    }
+}

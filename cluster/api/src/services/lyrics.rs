@@ -1,0 +1,121 @@
+//! The `Lyrics` service.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{DefaultBodyLimit, Path, State};
+use axum::routing::post;
+use bytes::Bytes;
+use http::{Extensions, StatusCode};
+use jam_engine::error::api_error::ApiError;
+use jam_engine::error::http_error::HttpError;
+use jam_engine::task::on_runtime::in_own_task;
+use jam_features::library::changes::browsing_viewer;
+use jam_features::library::sources::lyrics_to_wire;
+use jam_people::Requester;
+use jam_proto::command::Rejection;
+use jam_proto::ids::TrackId;
+use jam_proto::library::{ATTACHED_LYRICS, Selection};
+use jam_proto::people::Denial;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::lyrics_server::Lyrics;
+use jam_proto::wire::v1::{AttachLyricsRequest, LyricsRequest, SongLyrics, Track};
+use tonic::{Request, Response, Status};
+
+use super::sources::SourcesService;
+
+#[tonic::async_trait]
+impl Lyrics for SourcesService {
+    async fn get(&self, request: Request<LyricsRequest>) -> Result<Response<SongLyrics>, Status> {
+        let who = Requester::of(request.extensions());
+        Ok(Response::new(self.read_lyrics(&who, request.into_inner()).await?))
+    }
+
+    async fn attach(
+        &self,
+        request: Request<AttachLyricsRequest>,
+    ) -> Result<Response<SongLyrics>, Status> {
+        let who = Requester::of(request.extensions());
+        Ok(Response::new(self.attach_lyrics(&who, request.into_inner()).await?))
+    }
+}
+
+/// The body is an `.lrc` file in any encoding.
+async fn attach_file(
+    State(service): State<Arc<SourcesService>>,
+    Path(track): Path<String>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<StatusCode, HttpError> {
+    let text = service.changes.compute(move || jam_files::decode_text(&body)).await?;
+    service.attach_lyrics(&Requester::of(&extensions), AttachLyricsRequest { track, text }).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+impl SourcesService {
+    pub fn lyrics_route(self: Arc<Self>) -> Router {
+        let attach = post(attach_file).layer(DefaultBodyLimit::max(jam_files::lyrics::BYTES_MAX));
+        Router::new().route("/web/lyrics/{track}", attach).with_state(self)
+    }
+
+    async fn read_lyrics(
+        &self,
+        who: &Requester,
+        asked: LyricsRequest,
+    ) -> Result<SongLyrics, ApiError> {
+        let (sources, state) = (self.sources.clone(), self.changes.read().await);
+        match Selection::parse(&asked.id) {
+            Some(Selection::Song(id)) => {
+                let item = state.item_for(&browsing_viewer(&state, who, &asked.room)?, id)?.clone();
+                in_own_task(async move { sources.lyrics_of_item(&state, &item).await }).await
+            }
+            Some(Selection::Track(track)) => {
+                who.expect_hear(track).await?;
+                in_own_task(async move { sources.lyrics_of_track(&state, track).await }).await
+            }
+            Some(_) => Err(ApiError::Invalid("only songs have lyrics; name a song".to_owned())),
+            None => Err(Rejection::item_unknown(&"such song").into()),
+        }
+    }
+
+    async fn attach_lyrics(
+        &self,
+        who: &Requester,
+        asked: AttachLyricsRequest,
+    ) -> Result<SongLyrics, ApiError> {
+        let AttachLyricsRequest { track, text } = asked;
+        let id = TrackId::from_wire(&hex::decode(track).unwrap_or_default())?;
+        self.changes.people.limits.library.take(who.person())?;
+        let state = self.changes.current().await?;
+        who.expect_hear(id).await?;
+        let parsed = self.changes.compute(move || jam_files::lyrics::Lyrics::parse(&text)).await?;
+        let lyrics = lyrics_to_wire(parsed.map_err(|error| ApiError::Invalid(error.to_string()))?);
+        if !may_attach(&state, who, id, state.track(&id).ok_or(Denial::TrackGone)?) {
+            let message =
+                "only the account that uploaded a song, or an operator, may change its lyrics";
+            // A repeat changes nothing, and so needs no right.
+            let is_repeat = self.sources.lyrics_of_track(&state, id).await? == lyrics;
+            return if is_repeat {
+                Ok(lyrics)
+            } else {
+                Err(ApiError::Forbidden(message.to_owned()))
+            };
+        }
+        self.sources.store_lyrics(id, ATTACHED_LYRICS, &lyrics).await?;
+        Ok(lyrics)
+    }
+}
+
+/// Uploads without a login have no recorded uploader. A guest could upload what they hear, so they replace nothing.
+fn may_attach(state: &Shard, who: &Requester, id: TrackId, track: &Track) -> bool {
+    let is_shared = state.library().items_of(id).any(|item| !item.is_hidden);
+    let is_first = !is_shared && !track.derived.iter().any(|made| made.is_lyrics());
+    who.operates(state)
+        || match who.person() {
+            Some(_) => who.has_uploaded(id) && (who.guest().is_none() || is_first),
+            None => {
+                !state.people().is_uploaded(id)
+                    && state.library().items_of(id).all(|item| item.source.is_none())
+            }
+        }
+}

@@ -1,0 +1,78 @@
+//! The leader hears of the listeners of other nodes, so that they count as its own do, and tells those nodes who else listens.
+
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::group::forward::{Leader, RequestKind};
+use jam_engine::net::peers::judge;
+use jam_engine::time::presence::{Measured, NAMES_MAX, StreamId};
+use jam_proto::ids::{Origin, PersonId, RoomCode};
+use jam_proto::wire::peer::v1::forward_client::ForwardClient;
+use jam_proto::wire::peer::v1::{PageReport, PagesReply, PagesRequest};
+use tokio::time::{Instant, timeout_at};
+
+use super::MESSAGE_BYTES_MAX;
+use super::rooms::RoomsService;
+
+const CALL_TIMEOUT: Duration = Duration::from_secs(2);
+
+impl RoomsService {
+    /// Sends a request to the leader, which may be this node. Returns the reply and the round trip.
+    pub async fn exchange_presence(
+        &self,
+        request: PagesRequest,
+    ) -> Result<(PagesReply, Duration), ApiError> {
+        let request = PagesRequest { cluster_id: self.cluster_id.clone().into(), ..request };
+        let deadline = Instant::now() + CALL_TIMEOUT;
+        let attempt = |leader| async {
+            let Leader::There(way) = leader else {
+                return Ok((self.hear_pages(request.clone())?, Duration::ZERO));
+            };
+            let mut client =
+                ForwardClient::new(way.channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
+            let (began, call) = (Instant::now(), self.forwarder.links().request(request.clone()));
+            let reply =
+                timeout_at(deadline, client.pages(call)).await.map_err(|_| ApiError::Unknown)?;
+            Ok((reply.map_err(|status| judge(&status))?.into_inner(), began.elapsed()))
+        };
+        self.forwarder.at_leader(RequestKind::Read, deadline, attempt).await
+    }
+
+    /// Takes a node's reports or summaries, and says who listens to its rooms.
+    pub(crate) fn hear_pages(&self, request: PagesRequest) -> Result<PagesReply, ApiError> {
+        let term = self.clock.leads_in().ok_or(ApiError::NotLeader)?;
+        self.record_pages(&request)?;
+        let start_over = match request.edge {
+            Some(report) => !self.presence.report_edge(report, Instant::now())?,
+            None => false,
+        };
+        let names = if request.counts_only { 0 } else { NAMES_MAX };
+        let mut rooms = Vec::with_capacity(request.rooms.len());
+        for (nth, room) in request.rooms.iter().enumerate() {
+            let known = request.versions.get(nth).copied().unwrap_or(0);
+            rooms.push(self.presence.page(&RoomCode::parse(room)?, names, term, known));
+        }
+        Ok(PagesReply { rooms, start_over })
+    }
+
+    /// Counts pages and guests at this node.
+    pub fn record_pages(&self, request: &PagesRequest) -> Result<(), ApiError> {
+        let now = Instant::now();
+        for PageReport { page, report, origin, person, has_sound, rtt_ns } in &request.pages {
+            let Some(report) = report else { continue };
+            let measured = Measured {
+                origin: Origin::optional(origin)?,
+                person: PersonId::optional(person)?,
+                has_sound: *has_sound,
+                rtt_ns: *rtt_ns,
+            };
+            let room = RoomCode::parse(&report.room)?;
+            self.presence.report(StreamId::of_page(*page), &room, report, measured, now);
+        }
+        for guest in &request.guests {
+            self.presence.report_guest(PersonId::from_wire(guest)?, now);
+        }
+        request.gone.iter().for_each(|page| self.presence.end(StreamId::of_page(*page), now));
+        Ok(())
+    }
+}

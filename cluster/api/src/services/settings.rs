@@ -1,0 +1,85 @@
+//! Shows and changes the cluster's replicated settings. Admission lets only operators call it.
+
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::level::FeatureLevel;
+use jam_proto::settings::{Cap, SONGS_HOME, Settings};
+use jam_proto::shard::{Outcome, Shard};
+use jam_proto::wire::log::v1::ClusterSetting;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::v1::cluster_settings_server::ClusterSettings;
+use jam_proto::wire::v1::{ClusterSettingState, ClusterSettingsReply, ClusterSettingsRequest};
+use tonic::{Request, Response, Status};
+
+use super::cluster::ClusterService;
+
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+#[tonic::async_trait]
+impl ClusterSettings for ClusterService {
+    async fn configure(
+        &self,
+        request: Request<ClusterSettingsRequest>,
+    ) -> Result<Response<ClusterSettingsReply>, Status> {
+        let ClusterSettingsRequest { name, value } = request.into_inner();
+        self.forwarder.catch_up(TIMEOUT).await?;
+        if let Some(value) = value {
+            self.change_setting(ClusterSetting { name, value }).await?;
+        }
+        Ok(Response::new(ClusterSettingsReply { settings: self.group.read(describe) }))
+    }
+}
+
+impl ClusterService {
+    async fn change_setting(&self, mut setting: ClusterSetting) -> Result<(), ApiError> {
+        let after = self.check_change(&setting).await?;
+        if setting.name == SONGS_HOME {
+            // Only nodes append a store's id.
+            if setting.value.contains(':') {
+                return Err(ApiError::Invalid(format!(
+                    "`{SONGS_HOME}` must be `nodes` or `store`"
+                )));
+            }
+            let state = self.group.read(Shard::clone);
+            setting.value = self.blobs.prepare_home(after.is_store_primary(), &state).await?;
+        }
+        match self.forwarder.propose(Op::SetSetting(setting.clone()), TIMEOUT).await? {
+            Outcome::Level(_) => {}
+            other => return Err(ApiError::strange(&other)),
+        }
+        tracing::info!(setting = %setting.name, value = %setting.value, "an operator changed a setting");
+        // The change is committed, so no error may say that nothing happened.
+        self.forwarder.catch_up(TIMEOUT).await.map_err(|_| ApiError::Unknown)
+    }
+
+    /// Validates a change, and returns the settings that it leads to.
+    async fn check_change(&self, setting: &ClusterSetting) -> Result<Settings, ApiError> {
+        let (needed, in_force) = (FeatureLevel::LIBRARY, self.group.settled_level().await);
+        if in_force < needed {
+            return Err(ApiError::LevelNeeded { command: "cluster settings", needed, in_force });
+        }
+        let before = self.group.read(|shard| *shard.settings());
+        let after = before.with(&setting.name, &setting.value);
+        after.map_err(|invalid| ApiError::Invalid(invalid.to_string()))
+    }
+}
+
+fn describe(shard: &Shard) -> Vec<ClusterSettingState> {
+    let settings = shard.settings();
+    let caps = Cap::ALL.iter().map(|&cap| ClusterSettingState {
+        name: cap.name().to_owned(),
+        value: settings.cap(cap).to_string(),
+        is_default: !settings.is_set(cap),
+        used: shard.used(cap).map(|used| used as u64),
+        about: format!("the cap on {}", cap.unit()),
+    });
+    let home = ClusterSettingState {
+        name: SONGS_HOME.to_owned(),
+        value: settings.songs_home().to_owned(),
+        is_default: !settings.is_store_primary(),
+        used: None,
+        about: "where songs are kept: nodes or store".to_owned(),
+    };
+    caps.chain([home]).collect()
+}

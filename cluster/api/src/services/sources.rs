@@ -1,0 +1,176 @@
+//! The `Sources` service, and covers over HTTP.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{Path, State};
+use axum::response::IntoResponse;
+use axum::routing::get;
+use http::{Extensions, HeaderMap, StatusCode, Uri, header};
+use jam_engine::error::api_error::ApiError;
+use jam_engine::error::http_error::HttpError;
+use jam_engine::task::on_runtime::in_own_task;
+use jam_features::library::changes::{Changes, browsing_viewer, viewer};
+use jam_features::library::sources::{Sources, folder_change, summarize};
+use jam_people::Requester;
+use jam_proto::command::Rejection;
+use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::Selection;
+use jam_proto::people::Denial;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::folder_change::Kind;
+use jam_proto::wire::peer::v1::ScanReportRequest;
+use jam_proto::wire::v1::{
+    ClearDroppedReply, ClearDroppedRequest, CoverReply, CoverRequest, LibraryStatus,
+    LibraryStatusRequest, MovedSongs, ScanRequest, UnrestrictMovedRequest, sources_server,
+};
+use tonic::{Request, Response, Status};
+
+/// A cover's address stays the same when its picture or the caller's rights change.
+const CACHE_CONTROL: &str = "private, max-age=600";
+
+pub struct SourcesService {
+    pub changes: Changes,
+    pub sources: Arc<Sources>,
+}
+
+impl SourcesService {
+    pub fn cover_route(self: Arc<Self>) -> Router {
+        Router::new().route("/web/covers/{cover}", get(cover)).with_state(self)
+    }
+
+    /// Starts scans of the named sources first. An empty name stands for all.
+    async fn report(&self, who: &Requester, scan: Vec<String>) -> Result<LibraryStatus, ApiError> {
+        // The names of skipped files are for operators: those files are not part of the library.
+        let operates = self.changes.group.read(|state| who.operates(state));
+        let reports =
+            self.sources.reports(ScanReportRequest { scan, skipped_files: operates }).await;
+        let state = self.changes.read().await;
+        let viewer = viewer(&state, who, "")?;
+        self.changes.compute(move || summarize(&state, &viewer, operates, &reports)).await
+    }
+
+    async fn state_for_operator(&self, who: &Requester) -> Result<Shard, ApiError> {
+        let state = self.changes.current().await?;
+        if who.operates(&state) { Ok(state) } else { Err(Denial::NeedsOperator.into()) }
+    }
+
+    /// Commits an operator's change, and writes it to the audit log.
+    async fn change(&self, who: &Requester, kind: Kind) -> Result<u64, ApiError> {
+        let changes = &self.changes;
+        let change = folder_change(Some(changes.caller(who, "", "")?), kind);
+        let record = changes.people.record(who.actor(), "configure library");
+        let committed = changes.commit(change).await;
+        let code = committed.as_ref().err().map(ApiError::code);
+        changes.people.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
+        Ok(committed?.value)
+    }
+
+    async fn read_cover(
+        &self,
+        who: &Requester,
+        asked: CoverRequest,
+    ) -> Result<CoverReply, ApiError> {
+        let (sources, size) = (self.sources.clone(), asked.size);
+        match Selection::parse(&asked.cover) {
+            Some(Selection::Song(id)) => {
+                let state = self.changes.read().await;
+                let item = state.item_for(&browsing_viewer(&state, who, &asked.room)?, id)?.clone();
+                in_own_task(async move { sources.cover_of_item(&state, &item, size).await }).await
+            }
+            Some(Selection::Track(track)) => {
+                who.expect_hear(track).await?;
+                let state = self.changes.group.read(Shard::clone);
+                in_own_task(async move { sources.cover_of_track(&state, track, size).await }).await
+            }
+            _ => Err(Rejection::item_unknown(&"such cover").into()),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl sources_server::Sources for SourcesService {
+    async fn status(
+        &self,
+        request: Request<LibraryStatusRequest>,
+    ) -> Result<Response<LibraryStatus>, Status> {
+        Ok(Response::new(self.report(&Requester::of(request.extensions()), Vec::new()).await?))
+    }
+
+    async fn scan(&self, request: Request<ScanRequest>) -> Result<Response<LibraryStatus>, Status> {
+        let (who, asked) = (Requester::of(request.extensions()), &request.get_ref().source);
+        let state = self.changes.read().await;
+        if !who.operates(&state) {
+            return Err(ApiError::from(Denial::NeedsOperator).into());
+        }
+        if !asked.is_empty() && state.library().sources().all(|(_, it)| it.name != *asked) {
+            return Err(unknown_source().into());
+        }
+        Ok(Response::new(self.report(&who, vec![asked.clone()]).await?))
+    }
+
+    async fn unrestrict_moved(
+        &self,
+        request: Request<UnrestrictMovedRequest>,
+    ) -> Result<Response<MovedSongs>, Status> {
+        let (who, source) = (Requester::of(request.extensions()), request.into_inner().source);
+        let state = self.state_for_operator(&who).await?;
+        let (id, _) = state.library().source_named(&source).ok_or_else(unknown_source)?;
+        let mut songs = 0;
+        // Below this level, no song keeps a restriction.
+        if state.level() >= FeatureLevel::HOUSEHOLD {
+            songs = self.change(&who, Kind::UnrestrictMoved(id.0)).await? as u32;
+        }
+        Ok(Response::new(MovedSongs { source, songs }))
+    }
+
+    async fn clear_dropped(
+        &self,
+        request: Request<ClearDroppedRequest>,
+    ) -> Result<Response<ClearDroppedReply>, Status> {
+        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
+        let may_find =
+            self.sources.may_find_dropped(&self.state_for_operator(&who).await?, asked.hurry);
+        self.sources.drop_unconfigured().await?;
+        let now = self.changes.clock.now();
+        let is_due = self.changes.group.read(Shard::clone).has_dropped_songs(&code, now);
+        let reply = ClearDroppedReply { waiting: is_due && may_find, cleared: is_due && !may_find };
+        if reply.cleared {
+            self.change(&who, Kind::ClearDropped(code.to_string())).await?;
+        }
+        Ok(Response::new(reply))
+    }
+
+    async fn cover(&self, request: Request<CoverRequest>) -> Result<Response<CoverReply>, Status> {
+        let who = Requester::of(request.extensions());
+        Ok(Response::new(self.read_cover(&who, request.into_inner()).await?))
+    }
+}
+
+fn unknown_source() -> ApiError {
+    ApiError::Invalid("there is no source of this name; `jam library status` lists them".to_owned())
+}
+
+async fn cover(
+    State(service): State<Arc<SourcesService>>,
+    Path(cover): Path<String>,
+    (uri, headers, extensions): (Uri, HeaderMap, Extensions),
+) -> Result<axum::response::Response, HttpError> {
+    let parameter = |name: &str| uri.query()?.split('&').find_map(|pair| pair.strip_prefix(name));
+    let size = parameter("size=").map_or(Ok(0), str::parse);
+    let size = size.map_err(|_| ApiError::Invalid("size must be a number of pixels".to_owned()))?;
+    let asked =
+        CoverRequest { cover, size, room: parameter("room=").unwrap_or_default().to_owned() };
+    let CoverReply { media_type, data } =
+        service.read_cover(&Requester::of(&extensions), asked).await?;
+    let tag = format!("\"{}\"", blake3::hash(&data));
+    let caching = [(header::ETAG, tag.as_str()), (header::CACHE_CONTROL, CACHE_CONTROL)];
+    if headers.get(header::IF_NONE_MATCH).is_some_and(|known| *known == tag) {
+        return Ok((StatusCode::NOT_MODIFIED, caching).into_response());
+    }
+    let content =
+        [(header::CONTENT_TYPE, media_type.as_str()), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
+    Ok((caching, content, data).into_response())
+}

@@ -1,0 +1,22 @@
+//! The OpenSubsonic API at `/rest`. It translates requests into calls of the library's and the rooms' own services, which check the
+//! rights, and their state into the protocol's elements.
+
+mod browse;
+mod call;
+mod elements;
+mod failure;
+mod index;
+mod jukebox;
+mod lists;
+mod media;
+mod personal;
+mod playlists;
+mod remote;
+mod rooms;
+mod route;
+mod search;
+mod system;
+mod view;
+
+pub use self::call::Services;
+pub use self::route::router;

@@ -1,0 +1,157 @@
+//! One request of an app that has logged in, and its answer.
+
+use std::sync::Arc;
+
+use axum::response::{IntoResponse, Response};
+use http::header;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::task::opaque::Opaque;
+use jam_features::library::catalog::CatalogService;
+use jam_features::library::changes::Changes;
+use jam_features::library::playlists::PlaylistService;
+use jam_features::library::queueing::Queueing;
+use jam_features::library::radio::Recommender;
+use jam_people::Requester;
+use jam_proto::library::ItemId;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::Caller;
+use jam_proto::wire::v1::sources_server;
+use jam_subsonic::{Element, Error, Format, Parameters};
+use tokio::sync::Semaphore;
+
+use super::failure::Failure;
+use super::index::Indexes;
+use super::remote::Remotes;
+use super::view::View;
+use crate::services::app_passwords::AppPasswords;
+use crate::services::relay::RelayService;
+use crate::services::rooms::RoomsService;
+
+/// Answers that are built at one time. This bounds their memory, and the CPU time that they take from the music.
+const BUILT_AT_ONCE: usize = 3;
+
+pub(super) type Reply = Result<Response, Failure>;
+
+/// What `/rest` is a layer over.
+pub struct Services {
+    pub app_passwords: Arc<AppPasswords>,
+    pub catalog: Arc<CatalogService>,
+    pub playlists: Arc<PlaylistService>,
+    pub sources: Arc<dyn sources_server::Sources>,
+    pub queueing: Queueing,
+    pub recommender: Recommender,
+    pub relay: Arc<RelayService>,
+    pub rooms: RoomsService,
+}
+
+/// What all requests share.
+pub(super) struct Shared {
+    pub services: Services,
+    pub remotes: Remotes,
+    indexes: Arc<Indexes>,
+    builders: Arc<Semaphore>,
+}
+
+pub(super) struct Call {
+    pub shared: Opaque<Shared>,
+    pub who: Requester,
+    pub parameters: Arc<Parameters>,
+    pub format: Format,
+}
+
+impl Shared {
+    pub fn new(services: Services) -> Self {
+        let builders = Arc::new(Semaphore::new(BUILT_AT_ONCE));
+        Self { services, remotes: Remotes::default(), indexes: Arc::default(), builders }
+    }
+}
+
+impl Call {
+    pub fn services(&self) -> &Services {
+        &self.shared.services
+    }
+
+    pub fn changes(&self) -> &Changes {
+        &self.services().queueing.changes
+    }
+
+    /// The login has waited for all acknowledged changes, so this node's state has them.
+    pub fn view(&self) -> View {
+        let (changes, indexes) = (self.changes(), self.shared.indexes.clone());
+        let now = (changes.clock.now(), changes.people.now_unix());
+        View::new(
+            changes.group.read(Shard::clone),
+            &self.who,
+            self.parameters.clone(),
+            indexes,
+            now,
+        )
+    }
+
+    /// Works on the state, off the threads that serve clients.
+    pub async fn compute<T: Send + 'static>(&self, work: Work<T>) -> Result<T, Failure> {
+        let permit = self.shared.builders.clone().acquire_owned().await;
+        let mut view = self.view();
+        let computed = self.changes().compute(move || {
+            let _permit = permit;
+            view.narrow_to_folder()?;
+            work(&view)
+        });
+        computed.await?
+    }
+
+    /// Builds and writes an answer there.
+    pub async fn show(&self, build: Work<Element>) -> Reply {
+        let format = self.format;
+        self.compute(Box::new(move |view: &View| Ok(respond(format, Ok(build(view)?))))).await
+    }
+
+    /// A short answer.
+    pub fn answer(&self, content: Element) -> Reply {
+        Ok(respond(self.format, Ok(content)))
+    }
+
+    pub fn done(&self) -> Reply {
+        self.answer(Element::new())
+    }
+
+    /// A request to one of the node's services, with the caller's rights.
+    pub fn request<T>(&self, message: T) -> tonic::Request<T> {
+        let mut request = tonic::Request::new(message);
+        request.extensions_mut().insert(self.who.clone());
+        request
+    }
+
+    /// For a change that can be repeated safely.
+    pub fn caller(&self) -> Result<Caller, ApiError> {
+        self.changes().caller(&self.who, "", "")
+    }
+
+    /// All values of a parameter.
+    pub fn ids(&self, name: &str) -> Vec<String> {
+        self.parameters.all(name).into_iter().map(str::to_owned).collect()
+    }
+
+    /// The song that the parameter `id` names, if the caller may use it.
+    pub fn item(&self) -> Result<ItemId, Failure> {
+        let view = self.view();
+        Ok(view.item(self.parameters.required("id")?)?.id)
+    }
+}
+
+/// Boxed, so that the code which runs it is compiled once for all methods.
+pub(super) type Work<T> = Box<dyn FnOnce(&View) -> Result<T, Failure> + Send>;
+
+pub(super) fn respond(format: Format, answer: Result<Element, Error>) -> Response {
+    let headers = [
+        (header::CONTENT_TYPE, format.media_type()),
+        (header::CACHE_CONTROL, "no-store"),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    ];
+    (headers, format.write(answer)).into_response()
+}
+
+/// Makes a change safe for the node to propose again.
+pub(super) fn request_id() -> String {
+    hex::encode(rand::random::<[u8; 16]>())
+}

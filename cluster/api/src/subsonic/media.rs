@@ -1,0 +1,111 @@
+//! Sound, covers and lyrics. None of them copies a song into the cluster.
+
+use axum::response::IntoResponse;
+use http::header;
+use http::request::Parts;
+use jam_features::library::rows;
+use jam_proto::library::Selection;
+use jam_proto::wire::v1::{CoverReply, CoverRequest, SongLyrics};
+use jam_search::fold;
+use jam_subsonic::Element;
+
+use super::call::{Call, Reply};
+use super::elements::cover_id;
+use super::failure::Failure;
+use super::search::find;
+use super::view::View;
+use crate::services::relay::{Format, Wanted};
+
+/// Versions of a song that are tried for lyrics.
+const LYRICS_CANDIDATES: usize = 10;
+
+pub(super) async fn stream(call: &Call, head: &Parts) -> Reply {
+    let (item, asked) = (call.item()?, &call.parameters);
+    let format = asked.get("format").unwrap_or_default().to_ascii_lowercase();
+    let wanted = match format.as_str() {
+        "raw" => Wanted::default(),
+        format => Wanted {
+            max_kbps: asked.number("maxBitRate")?.unwrap_or(0),
+            format: match format {
+                "opus" => Format::Opus,
+                "mp3" => Format::Mp3,
+                "aac" | "m4a" => Format::OriginalOrMp3,
+                _ => Format::Any,
+            },
+            start_secs: asked.decimal("timeOffset")?.unwrap_or(0.0) as u32,
+            is_attachment: false,
+        },
+    };
+    Ok(call.services().relay.respond(&call.who, item, wanted, head).await?)
+}
+
+pub(super) async fn download(call: &Call, head: &Parts) -> Reply {
+    let (item, wanted) = (call.item()?, Wanted { is_attachment: true, ..Wanted::default() });
+    Ok(call.services().relay.respond(&call.who, item, wanted, head).await?)
+}
+
+pub(super) async fn cover(call: &Call) -> Reply {
+    let size = call.parameters.decimal("size")?.unwrap_or(0.0) as u32;
+    let cover = call.compute(Box::new(cover_of)).await?;
+    let request = call.request(CoverRequest { cover, size, ..CoverRequest::default() });
+    let CoverReply { media_type, data } =
+        call.services().sources.cover(request).await?.into_inner();
+    let headers = [
+        (header::CONTENT_TYPE, media_type.as_str()),
+        (header::CACHE_CONTROL, "private, max-age=600"),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    ];
+    Ok((headers, data).into_response())
+}
+
+/// Some apps send the id of an album or an artist instead of its `coverArt`.
+fn cover_of(view: &View) -> Result<String, Failure> {
+    let id = view.parameters.required("id")?;
+    if let Some(Selection::Playlist(id)) = Selection::parse(id) {
+        return Ok(rows::playlist(
+            &view.state,
+            &view.viewer,
+            view.state.playlist_for(&view.user, id)?,
+        )
+        .cover);
+    }
+    let album = view.album(id).map(|album| album.row.cover.clone());
+    Ok(album.or_else(|| Some(cover_id(view.artist(id)?.cover))).unwrap_or_else(|| id.to_owned()))
+}
+
+pub(super) async fn lyrics_by_id(call: &Call) -> Reply {
+    let SongLyrics { synced, lines } = lyrics(call, call.parameters.required("id")?).await?;
+    let lines = lines.into_iter().map(|line| {
+        let text = Element::new().text("value", line.text);
+        if synced { text.number("start", line.start_ms) } else { text }
+    });
+    let lines: Vec<Element> = lines.collect();
+    let found = (!lines.is_empty())
+        .then(|| Element::new().text("lang", "und").flag("synced", synced).list("line", lines));
+    call.answer(Element::new().list("structuredLyrics", Vec::from_iter(found)).named("lyricsList"))
+}
+
+pub(super) async fn lyrics_by_name(call: &Call) -> Reply {
+    let artist = call.parameters.get("artist").unwrap_or_default();
+    let title = call.parameters.get("title").unwrap_or_default();
+    let [songs] =
+        find(call, &format!("{artist} {title}"), [("song", 0..LYRICS_CANDIDATES)]).await?;
+    for song in songs {
+        if fold(&song.title) != fold(title) || !fold(&song.artist).contains(&fold(artist)) {
+            continue;
+        }
+        let lines = lyrics(call, &song.id).await?.lines;
+        if !lines.is_empty() {
+            let text = lines.into_iter().map(|line| line.text).collect::<Vec<_>>().join("\n");
+            let found = Element::new().text("artist", song.artist).text("title", song.title);
+            return call.answer(found.text("value", text).named("lyrics"));
+        }
+    }
+    call.answer(Element::new().text("value", "").named("lyrics"))
+}
+
+async fn lyrics(call: &Call, id: &str) -> Result<SongLyrics, Failure> {
+    let view = call.view();
+    let item = view.item(id)?;
+    Ok(call.services().queueing.sources.lyrics_of_item(&view.state, item).await?)
+}

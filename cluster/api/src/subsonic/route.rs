@@ -1,0 +1,176 @@
+//! Reads a request, logs it in, and finds its method.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::{Body, to_bytes};
+use axum::extract::Request;
+use axum::response::Response;
+use axum::routing::any;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use http::Method;
+use http::request::Parts;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::task::opaque::Opaque;
+use jam_people::Requester;
+use jam_proto::people::Denial;
+use jam_subsonic::{Code, Login, Parameters, REQUEST_BYTES_MAX};
+use tokio::time::timeout;
+
+use super::call::{Call, Reply, Services, Shared, respond};
+use super::elements::Style::{Folders, Tags};
+use super::failure::{Answer, Failure};
+use super::view::View;
+use super::{browse, jukebox, lists, media, personal, playlists, search, system};
+use crate::services::app_passwords::Credentials;
+
+/// The body comes before the login, so anybody can send one.
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+
+pub fn router(services: Services) -> Router {
+    let shared: Opaque<Shared> = Arc::new(Shared::new(services)).into();
+    let handler = any(move |request: Request| serve(shared.clone(), request).boxed());
+    Router::new()
+        .route("/rest", handler.clone())
+        .route("/rest/", handler.clone())
+        .route("/rest/{*method}", handler)
+}
+
+async fn serve(shared: Opaque<Shared>, request: Request) -> Response {
+    let ((head, body), mut parameters) = (request.into_parts(), Parameters::default());
+    let read = read(&head, body, &mut parameters).await;
+    let format = parameters.format().unwrap_or_default();
+    let reply = match read {
+        Ok(()) => answer(shared, &head, parameters).await,
+        Err(failure) => Err(failure),
+    };
+    reply.unwrap_or_else(|failure| respond(format, Err(failure.0)))
+}
+
+async fn read(head: &Parts, body: Body, parameters: &mut Parameters) -> Result<(), Failure> {
+    parameters.read(head.uri.query().unwrap_or_default().as_bytes())?;
+    if head.method == Method::POST {
+        let Ok(Ok(form)) = timeout(BODY_TIMEOUT, to_bytes(body, REQUEST_BYTES_MAX)).await else {
+            let message = format!(
+                "the request is incomplete or has more than {REQUEST_BYTES_MAX} bytes; split it"
+            );
+            return Err(Failure::new(Code::Generic, message));
+        };
+        parameters.read(&form)?;
+    } else if head.method != Method::GET && head.method != Method::HEAD {
+        return Err(Failure::new(Code::Generic, "use GET or POST"));
+    }
+    Ok(())
+}
+
+async fn answer(shared: Opaque<Shared>, head: &Parts, parameters: Parameters) -> Reply {
+    let name = head.uri.path().strip_prefix("/rest").unwrap_or_default().trim_matches('/');
+    let (name, format) = (name.strip_suffix(".view").unwrap_or(name), parameters.format()?);
+    // Apps ask for these to learn how they can log in.
+    if name == "getOpenSubsonicExtensions" {
+        return Ok(respond(format, Ok(system::extensions())));
+    }
+    let who = log_in(&shared, head, &parameters).await?;
+    let call = Call { shared, who, parameters: Arc::new(parameters), format };
+    let unknown = || Failure::new(Code::NotFound, "Jam does not offer this method");
+    let running = start(name, &call, head).ok_or_else(unknown)?;
+    running.await
+}
+
+async fn log_in(
+    shared: &Shared,
+    head: &Parts,
+    parameters: &Parameters,
+) -> Result<Requester, Failure> {
+    let (given, code) = match parameters.login()? {
+        Login::ApiKey(key) => (Credentials::ApiKey(key.into()), Code::WrongApiKey),
+        Login::Password(user, password) => (
+            Credentials::Password { user: user.into(), password: password.into() },
+            Code::WrongPassword,
+        ),
+        Login::Token(user, token, salt) => (
+            Credentials::Token { user: user.into(), token: token.into(), salt: salt.into() },
+            Code::WrongPassword,
+        ),
+    };
+    match shared.services.app_passwords.authenticate(&given, &head.extensions).await {
+        Ok(who) => Ok(who),
+        Err(ApiError::Denied(Denial::WrongPassword)) => Err(Failure::new(
+            code,
+            "wrong user name or app password; the account's password does not work here, so run `jam app-password create NAME`",
+        )),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn start<'a>(name: &str, call: &'a Call, head: &'a Parts) -> Option<BoxFuture<'a, Reply>> {
+    Some(match name {
+        "search2" => search::search(call, Folders).boxed(),
+        "search3" => search::search(call, Tags).boxed(),
+        "getSimilarSongs" => search::similar_songs(call, "similarSongs").boxed(),
+        "getSimilarSongs2" => search::similar_songs(call, "similarSongs2").boxed(),
+        "getArtistInfo" => search::artist_info(call, Folders).boxed(),
+        "getArtistInfo2" => search::artist_info(call, Tags).boxed(),
+        "stream" => media::stream(call, head).boxed(),
+        "download" => media::download(call, head).boxed(),
+        "getCoverArt" => media::cover(call).boxed(),
+        "getLyrics" => media::lyrics_by_name(call).boxed(),
+        "getLyricsBySongId" => media::lyrics_by_id(call).boxed(),
+        "createPlaylist" => playlists::create(call).boxed(),
+        "updatePlaylist" => playlists::update(call).boxed(),
+        "deletePlaylist" => playlists::delete(call).boxed(),
+        "jukeboxControl" => jukebox::control(call).boxed(),
+        "star" | "unstar" => personal::star(call, name == "unstar").boxed(),
+        "setRating" => personal::rate(call).boxed(),
+        "scrobble" => personal::scrobble(call).boxed(),
+        "savePlayQueue" => personal::save_queue(call, false).boxed(),
+        "savePlayQueueByIndex" => personal::save_queue(call, true).boxed(),
+        "createBookmark" => personal::set_bookmark(call, false).boxed(),
+        "deleteBookmark" => personal::set_bookmark(call, true).boxed(),
+        "getScanStatus" | "startScan" => system::scan(call, name == "startScan").boxed(),
+        _ => call.show(Box::new(reader(name)?)).boxed(),
+    })
+}
+
+/// The methods that need nothing but the state.
+fn reader(name: &str) -> Option<fn(&View) -> Answer> {
+    let reader: fn(&View) -> Answer = match name {
+        "ping" => system::ping,
+        "getLicense" => system::license,
+        "tokenInfo" => system::token_info,
+        "getUser" => system::user,
+        "getMusicFolders" => browse::music_folders,
+        "getIndexes" => browse::indexes,
+        "getMusicDirectory" => browse::directory,
+        "getGenres" => browse::genres,
+        "getArtists" => browse::artists,
+        "getArtist" => browse::artist,
+        "getAlbum" => browse::album,
+        "getAlbumInfo" | "getAlbumInfo2" => browse::album_info,
+        "getSong" => browse::song,
+        "getAlbumList" => |view| lists::albums(view, Folders),
+        "getAlbumList2" => |view| lists::albums(view, Tags),
+        "getStarred" => |view| lists::starred(view, Folders),
+        "getStarred2" => |view| lists::starred(view, Tags),
+        "getRandomSongs" => lists::random_songs,
+        "getSongsByGenre" => lists::songs_by_genre,
+        "getTopSongs" => lists::top_songs,
+        "getPlaylists" => playlists::list,
+        "getPlaylist" => |view| playlists::show(view, view.parameters.required("id")?),
+        "getPlayQueue" => |view| personal::queue(view, false),
+        "getPlayQueueByIndex" => |view| personal::queue(view, true),
+        "getBookmarks" => personal::bookmarks,
+        // Apps show an error in place of a tab whose list is refused.
+        "getInternetRadioStations" => {
+            |_| system::none("internetRadioStations", "internetRadioStation")
+        }
+        "getPodcasts" => |_| system::none("podcasts", "channel"),
+        "getNewestPodcasts" => |_| system::none("newestPodcasts", "episode"),
+        "getShares" => |_| system::none("shares", "share"),
+        "getNowPlaying" => |_| system::none("nowPlaying", "entry"),
+        _ => return None,
+    };
+    Some(reader)
+}

@@ -1,0 +1,6 @@
+//! The data folder: its identity, free space and temporary files.
+
+pub mod identity;
+pub mod space;
+pub mod temp_file;
+pub mod wait;

@@ -1,0 +1,4 @@
+//! The errors that clients see, over gRPC and HTTP.
+
+pub mod api_error;
+pub mod http_error;

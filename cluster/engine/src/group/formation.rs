@@ -1,0 +1,415 @@
+//! How a node finds its cluster, or founds one.
+//!
+//! A new cluster forms only when **all** the given peers say that their folders are empty; the one
+//! of the lowest place founds it. It first writes down the new cluster's id, then has each peer
+//! write it down too (*adopts* it), and only when all have done so begins the log. Whoever crashes
+//! on the way goes on from what is written down.
+//!
+//! An empty folder where a cluster exists is a lost disk: such a node votes again only as a new
+//! one, once an operator has said so (`jam cluster replace`).
+
+mod contradicts;
+mod found;
+mod join;
+mod moved;
+mod restore;
+mod seek;
+mod service;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::{BoxFuture, join_all};
+use jam_proto::wire::peer::v1::peer_server::PeerServer;
+use jam_proto::wire::peer::v1::{HelloReply, HelloRequest, Stage as WireStage};
+use jam_world::World;
+use tokio::sync::watch;
+use tonic::Status;
+
+use crate::disk::identity::{Folder, FolderError, Id, Identity, Stage, Step};
+use crate::disk::wait::DiskWait;
+use crate::group::shard::{Group, Stamper, raise_when_allowed};
+use crate::group::unique::evidence::Unfit;
+use crate::group::unique::{Asker, Unique};
+use crate::raft::addresses::Addresses;
+pub use crate::raft::config::GroupConfig;
+use crate::raft::handle::PacedHandle;
+use crate::raft::incoming_snapshot::IncomingSnapshots;
+use crate::raft::link::{MESSAGE_BYTES_MAX, RaftChannels, Traffic};
+use crate::raft::observer::ApplyObserver;
+use crate::raft::reopen::rewrite;
+use crate::raft::store::{Store, StoreError};
+use crate::raft::unfinished::finish_changes;
+use join::Entry;
+use service::PeerService;
+
+/// Between two rounds of asking the peers.
+const ROUND_EVERY: Duration = Duration::from_millis(250);
+/// For one answer.
+const ASK_TIMEOUT: Duration = Duration::from_secs(1);
+/// Rounds in which members say that a place is not to be replaced before that is believed: one
+/// that lags may not have heard of it yet.
+const REFUSED_ROUNDS: u32 = 8;
+/// Rounds between two lines in the log about what is waited for.
+const TELL_EVERY_ROUNDS: u32 = 20;
+
+/// The first such line comes after a second: whoever starts nodes by hand takes longer for the next one.
+const TELL_FIRST_ROUND: u32 = 4;
+
+/// Where in the data folder snapshots are that have not come whole.
+const INCOMING_SNAPSHOTS: &str = "incoming-snapshots";
+
+/// Answers the log index of a state of which this node holds every song that it must; `None`: it lacks one. Asked before it
+/// may vote.
+pub type HoldsSongs = Arc<dyn Fn() -> BoxFuture<'static, Option<u64>> + Send + Sync>;
+
+/// Why a node can't start.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    /// The flags don't fit.
+    #[error("{0}")]
+    Usage(String),
+    /// The data folder.
+    #[error(transparent)]
+    Folder(#[from] FolderError),
+    /// The log in it.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The folder is empty, and the cluster has begun.
+    #[error(
+        "the cluster exists and node {place} is a member of it, but the data folder is empty: its disk was lost. Run \
+         `jam --servers {servers} cluster replace {place}`, then start this again"
+    )]
+    Replaced {
+        /// The `--id` of this node.
+        place: u64,
+        /// The other nodes.
+        servers: String,
+    },
+    /// The cluster has begun without this place.
+    #[error(
+        "the cluster exists and has no node {place}; check --id and --peers, or run `jam cluster add {place}` first"
+    )]
+    NotInCluster {
+        /// The `--id` of this node.
+        place: u64,
+    },
+    /// Another node, or another process, is what this one was.
+    #[error(transparent)]
+    Unfit(#[from] Unfit),
+    /// A peer will never be part of this cluster.
+    #[error("the cluster can't form: {0}")]
+    CantForm(String),
+    /// Raft did not start.
+    #[error("{0}")]
+    Raft(String),
+}
+
+/// A node's own part: its folder, and its way to the peers. Open before anything is served.
+pub struct Local {
+    world: World,
+    config: GroupConfig,
+    folder: Arc<Folder>,
+    links: RaftChannels,
+    running: Arc<OnceLock<Arc<PacedHandle>>>,
+    unique: Arc<Unique>,
+    /// The folder holds a backup to found the cluster with.
+    has_seed: bool,
+    /// Whether the start waits for the disk.
+    #[doc(hidden)]
+    pub disk_wait: DiskWait,
+    /// What this node advertises. It tells the leader of each change.
+    #[doc(hidden)]
+    pub advertised: watch::Sender<Addresses>,
+    /// It was set up by `--found` or `--join`: it has no `--peers`, and stays a learner rather than make the number of voters even.
+    #[doc(hidden)]
+    pub is_managed: bool,
+    /// It was started with `--edge`.
+    #[doc(hidden)]
+    pub expects_edge: bool,
+}
+
+impl Local {
+    /// Opens the data folder. Blocks for a moment.
+    pub fn open(world: &World, config: GroupConfig) -> Result<Self, StartError> {
+        if !config.peers.contains_key(&config.place) {
+            return Err(StartError::Usage(format!("--peers does not name node {}", config.place)));
+        }
+        let links = RaftChannels::new(world, config.credential.clone());
+        let has_seed = restore::has_seed(world, &config)?;
+        let folder = Arc::new(Folder::open(world, &config.data, config.place)?);
+        let running = Arc::default();
+        let unique = Arc::new(Unique::begin());
+        let world = world.clone();
+        let disk_wait = DiskWait::default();
+        let advertised = watch::Sender::new(config.addresses.clone());
+        Ok(Self {
+            world,
+            config,
+            folder,
+            links,
+            running,
+            unique,
+            has_seed,
+            disk_wait,
+            advertised,
+            is_managed: false,
+            expects_edge: false,
+        })
+    }
+
+    /// Whether this node founds the cluster, if there is none yet.
+    pub fn may_found(&self) -> bool {
+        let is_first = self.config.peers.keys().next() == Some(&self.config.place);
+        is_first && self.folder.identity().stage != Stage::Member
+    }
+
+    /// The service for the peers. It must be served before `start` is awaited: peers ask.
+    pub fn peer_service(&self) -> PeerServer<PeerService> {
+        let founder = self.config.peers.keys().next().copied().unwrap_or(self.config.place);
+        let running = self.running.clone();
+        let unique = self.unique.clone();
+        let addresses = self.config.addresses.clone();
+        let service = PeerService::new(self.folder.clone(), founder, running, unique, addresses);
+        PeerServer::new(service)
+            .max_decoding_message_size(MESSAGE_BYTES_MAX)
+            .max_encoding_message_size(MESSAGE_BYTES_MAX)
+    }
+
+    /// Finds or founds the cluster and starts Raft. Returns once this node belongs to a cluster,
+    /// which may have no leader yet.
+    pub async fn start(
+        &self,
+        stamper: Arc<dyn Stamper>,
+        observer: Arc<dyn ApplyObserver>,
+        holds_songs: HoldsSongs,
+    ) -> Result<Group, StartError> {
+        let seed = self.read_seed().await?;
+        if self.folder.identity().stage == Stage::Empty {
+            self.discover().await?;
+        }
+        let own = self.folder.identity();
+        self.check_role(own.node.unwrap_or(own.place))?;
+        let asker = self.asker(&own);
+        asker.ask_first().await?;
+        let (handle, is_new) = self.start_raft(&own, seed, observer).await?;
+        if self.running.set(handle.clone()).is_err() {
+            return Err(StartError::Raft("this node was started twice".to_owned()));
+        }
+        let group = Group::new(handle.clone(), self.folder.clone(), stamper);
+        if own.stage == Stage::Forming && is_new {
+            let founded = self.found(&own, &handle).await;
+            if let Err(error) = founded {
+                group.shutdown().await;
+                return Err(error);
+            }
+        }
+        if !self.is_managed {
+            tokio::spawn(Self::log_contradictions(self.config.clone(), group.clone()));
+        }
+        tokio::spawn(group.clone().stand_aside_while_stalled());
+        tokio::spawn(raise_when_allowed(group.clone()));
+        tokio::spawn(finish_changes(Arc::downgrade(&handle)));
+        tokio::spawn(asker.keep_asking_with(Arc::downgrade(&handle)));
+        moved::follow(self, &own, &handle);
+        if own.node != Some(own.place) {
+            let config = self.config.clone();
+            let links = self.links.clone();
+            let group = group.clone();
+            let joining = join::join(config, own, links, group, holds_songs, self.is_managed);
+            tokio::spawn(async move {
+                if let Some(reason) = joining.await {
+                    tracing::error!(reason, "this node is stopping");
+                    handle.give_up(reason).await;
+                }
+            });
+        }
+        Ok(group)
+    }
+
+    /// Opens the log and starts Raft on it. Also says whether the log is new.
+    async fn start_raft(
+        &self,
+        own: &Identity,
+        seed: Option<Bytes>,
+        observer: Arc<dyn ApplyObserver>,
+    ) -> Result<(Arc<PacedHandle>, bool), StartError> {
+        let GroupConfig { timing, levels, .. } = self.config;
+        let world = &self.world;
+        let raft = &self.folder.raft_path();
+        let open = |has_failed| async move {
+            if has_failed {
+                rewrite(world, raft).await?;
+            }
+            let incoming = self.incoming_snapshots().await?;
+            let store = Store::open(world, raft, own.place, timing.journal_bytes).await?;
+            Ok::<_, StoreError>((store, incoming))
+        };
+        let (store, incoming) = self.disk_wait.persevere(world, &self.config.data, open).await?;
+        if let Some(state) = seed {
+            self.found_from(state, own, &store).await?;
+        }
+        let is_new = store.is_pristine();
+        if own.stage == Stage::Member && is_new {
+            let why = "its log has disappeared".to_owned();
+            return Err(StoreError::Untrusted { place: own.place, why }.into());
+        }
+        observer.joined(own.node.unwrap_or(own.place));
+        let links = self.links.clone();
+        let started = PacedHandle::start_paced(
+            own.clone(),
+            store.clone(),
+            links,
+            timing,
+            levels,
+            observer,
+            incoming,
+        )
+        .await;
+        match started {
+            Ok(handle) => Ok((Arc::new(handle), is_new)),
+            Err(error) => {
+                // The reason to report is the first one, not that the store could not be closed either.
+                drop(store.close().await);
+                Err(StartError::Raft(error))
+            }
+        }
+    }
+
+    fn asker(&self, own: &Identity) -> Asker {
+        let unique = self.unique.clone();
+        let config = self.config.clone();
+        let links = self.links.clone();
+        Asker { unique, config, links, own: own.clone() }
+    }
+
+    async fn incoming_snapshots(&self) -> Result<IncomingSnapshots, StoreError> {
+        let world = self.world.clone();
+        let folder = self.config.data.join(INCOMING_SNAPSHOTS);
+        let path = folder.clone();
+        let opening = move || IncomingSnapshots::open(&world, &path);
+        let opened = self.world.try_blocking(opening).await;
+        opened.map_err(|source| StoreError::Io { folder, source })
+    }
+
+    /// Asks the peers until this folder belongs to a cluster.
+    async fn discover(&self) -> Result<(), StartError> {
+        let mut refused = 0;
+        let mut unknown = 0;
+        let mut adopted = self.folder.stage_changes();
+        for round in 0_u32.. {
+            let answers = self.ask_all().await;
+            if self.folder.identity().stage != Stage::Empty {
+                return Ok(());
+            }
+            if self.has_seed {
+                restore::expect_empty(&answers)?;
+            }
+            // A peer that lags may name an id that was given before the latest one.
+            let waiting = answers.values().flatten().filter_map(waiting_id);
+            let waiting = waiting.max_by_key(|(_, node)| *node);
+            if let Some((cluster, node)) = waiting {
+                self.check_role(node)?;
+                match self.enter(cluster, node).await {
+                    Entry::Open => return Ok(self.step(Stage::Joining, cluster, node).await?),
+                    Entry::Refused => refused += 1,
+                    Entry::Unknown => {}
+                }
+            }
+            let mut begun = false;
+            let mut taken = false;
+            for answer in answers.values().flatten() {
+                let is_member = answer.stage() == WireStage::Member;
+                begun |= is_member;
+                taken |= is_member && answer.place_is_taken;
+            }
+            if waiting.is_none() && begun {
+                *(if taken { &mut refused } else { &mut unknown }) += 1;
+                if unknown >= REFUSED_ROUNDS * 5 {
+                    return Err(StartError::NotInCluster { place: self.config.place });
+                }
+            }
+            if refused >= REFUSED_ROUNDS {
+                return Err(StartError::Replaced {
+                    place: self.config.place,
+                    servers: self.servers(),
+                });
+            }
+            let lowest = self.config.peers.keys().next() == Some(&self.config.place);
+            let empty = |answer: &Result<HelloReply, String>| {
+                answer.as_ref().is_ok_and(|answer| answer.stage() == WireStage::Empty)
+            };
+            if lowest && answers.values().all(empty) {
+                self.check_role(self.config.place)?;
+                return Ok(self.step(Stage::Forming, Id::random(), self.config.place).await?);
+            }
+            if round % TELL_EVERY_ROUNDS == TELL_FIRST_ROUND {
+                self.log_silent(&answers);
+            }
+            // An error means that the folder is gone, and with it this.
+            drop(tokio::time::timeout(ROUND_EVERY, adopted.changed()).await);
+        }
+        unreachable!("the rounds have no end")
+    }
+
+    async fn step(&self, stage: Stage, cluster: Id, node: u64) -> Result<(), FolderError> {
+        let into = move |own: &Identity| {
+            (own.stage == Stage::Empty).then_some(Step::Into { stage, cluster, node })
+        };
+        let step = |_| self.folder.take_step(into);
+        self.disk_wait.persevere(&self.world, &self.config.data, step).await.map(drop)
+    }
+
+    /// What each peer says of itself, or why nothing is known of it.
+    async fn ask_all(&self) -> BTreeMap<u64, Result<HelloReply, String>> {
+        let own = self.folder.identity();
+        let asking = self.others().map(|(place, address)| async move {
+            let incarnation = own.incarnation.0.to_vec().into();
+            let hello = HelloRequest { place: own.place, incarnation, ..HelloRequest::default() };
+            let answer = self.ask(address, hello).await;
+            let answer = answer.map_err(|status| status.message().to_owned());
+            if let Ok(answer) = &answer
+                && answer.place != place
+            {
+                tracing::warn!(
+                    address,
+                    expected = place,
+                    found = answer.place,
+                    "another node answers; check --peers"
+                );
+                return (place, Err(format!("node {} answers there", answer.place)));
+            }
+            (place, answer)
+        });
+        join_all(asking).await.into_iter().collect()
+    }
+
+    async fn ask(&self, address: &str, hello: HelloRequest) -> Result<HelloReply, Status> {
+        let mut client = self.links.client(address, Traffic::Quick)?;
+        let asked =
+            tokio::time::timeout(ASK_TIMEOUT, client.hello(self.links.request(hello, ASK_TIMEOUT)))
+                .await;
+        let asked = asked.map_err(|_| Status::deadline_exceeded("no answer"))?;
+        Ok(asked.inspect_err(|status| self.links.log_refusal(address, status))?.into_inner())
+    }
+
+    fn others(&self) -> impl Iterator<Item = (u64, &str)> {
+        let others = self.config.peers.iter().filter(|(place, _)| **place != self.config.place);
+        others.map(|(place, address)| (*place, address.as_str()))
+    }
+
+    fn servers(&self) -> String {
+        self.others().map(|(_, address)| address).collect::<Vec<_>>().join(",")
+    }
+}
+
+/// The cluster and the node id that wait for whoever asked.
+fn waiting_id(answer: &HelloReply) -> Option<(Id, u64)> {
+    let waits = answer.stage() == WireStage::Member && answer.replacement != 0;
+    waits
+        .then(|| Id::from_wire(&answer.cluster))
+        .flatten()
+        .map(|cluster| (cluster, answer.replacement))
+}

@@ -1,0 +1,380 @@
+//! Any node takes any request: what only the leader can do is done there.
+//!
+//! An attempt ends in one of three ways: done, surely not taken, or lost. What was not taken is tried
+//! again until the deadline, and is then refused; it is refused at once when the majority is known to be gone. What was lost is tried again until the deadline
+//! (every proposal may be repeated: sessions number their commands, and the other operations say
+//! the same thing twice), and is then *unknown*, never failed. So is what a later attempt is told of itself alone: the
+//! session that it does not find may have been closed since the lost attempt was applied in it.
+
+pub mod allowed;
+pub mod answer;
+mod deferred;
+mod queue;
+mod replacing;
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use jam_proto::command::Rejection;
+use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::shard::Outcome;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::peer::v1::BarrierRequest;
+use jam_proto::wire::peer::v1::forward_client::ForwardClient;
+use jam_trace::{Began, Step, Trace};
+use queue::ForwardQueues;
+pub use replacing::Asked;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+use tonic::transport::Channel;
+use tracing::field::display;
+
+use crate::error::api_error::ApiError;
+use crate::group::shard::{Group, GroupStatus, ProposeError};
+use crate::metrics::Metrics;
+use crate::metrics::labels::About;
+use crate::net::peers::{NodeChannels, judge};
+use crate::task::fair::Sender;
+use crate::task::request;
+
+/// As long as a client may ask for; a node that passes its request on asks for no more.
+pub const TIMEOUT_MAX: Duration = Duration::from_secs(30);
+/// How long a request is tried at a leader that can't take it for another reason than an election: another node may do
+/// better.
+const UNAVAILABLE_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long a leader may take to confirm that it still leads, for a node that reads.
+pub const BARRIER_TIMEOUT: Duration = Duration::from_millis(500);
+/// Between two attempts, if nothing else wakes.
+const RETRY_EVERY: Duration = Duration::from_millis(5);
+/// Between two looks at how far this node has come.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+/// Proposes and reads at the leader, wherever it is. Cheap to clone.
+#[derive(Clone)]
+pub struct Forwarder {
+    group: Group,
+    links: Arc<NodeChannels>,
+    metrics: Arc<Metrics>,
+    queues: Arc<ForwardQueues>,
+    cluster_id: Vec<u8>,
+    confirm: Arc<OnceLock<deferred::Confirm>>,
+}
+
+/// What an attempt that was lost may have done.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RequestKind {
+    /// It may have changed something.
+    Edit,
+    /// It changed nothing.
+    Read,
+}
+
+/// Where the leader is.
+pub enum Leader {
+    /// This node leads.
+    Here,
+    /// Another node leads.
+    There(LeaderEndpoint),
+}
+
+/// The way to a leader elsewhere.
+pub struct LeaderEndpoint {
+    /// Its address.
+    pub address: String,
+    /// The shared channel to it.
+    pub channel: Channel,
+}
+
+impl Forwarder {
+    /// For the group of the cluster `cluster_id`.
+    pub fn new(
+        group: Group,
+        links: Arc<NodeChannels>,
+        metrics: Arc<Metrics>,
+        cluster_id: Vec<u8>,
+    ) -> Self {
+        links.adapt_to(group.distance().clone());
+        let queues = Arc::new(ForwardQueues::new(links.clone(), cluster_id.clone()));
+        Self { group, links, metrics, queues, cluster_id, confirm: Arc::default() }
+    }
+
+    /// Channels to the other nodes.
+    pub fn links(&self) -> &NodeChannels {
+        &self.links
+    }
+
+    /// Proposes `op` at the leader. An error other than [`ApiError::Unknown`] means that it was not
+    /// and never will be applied.
+    pub async fn propose(&self, op: Op, timeout: Duration) -> Result<Outcome, ApiError> {
+        let began = Instant::now();
+        let about = About::op(&op);
+        let deadline = began + timeout;
+        if let Some(track) = self.group.read(|state| deferred::queued_by(&op, state)) {
+            self.confirm(track, deadline).await?;
+        }
+        let _pending = self.metrics.proposing();
+        let mut lost = false;
+        let outcome = self
+            .attempt(RequestKind::Edit, deadline, &mut lost, |leader| {
+                let op = op.clone();
+                async move {
+                    match leader {
+                        Leader::Here => self.propose_here(op, deadline).await,
+                        Leader::There(endpoint) => {
+                            let sender = self.group.read(|shard| Sender::of(&op, shard));
+                            self.queues.propose(endpoint, (sender, op), deadline).await
+                        }
+                    }
+                }
+            })
+            .await;
+        let outcome = with_earlier(outcome, lost);
+        self.metrics.proposed(outcome.as_ref().map(|_| ()));
+        log_outcome(about, &outcome, began.elapsed());
+        outcome
+    }
+
+    #[doc(hidden)]
+    pub async fn propose_here(&self, op: Op, deadline: Instant) -> Result<Outcome, ApiError> {
+        if let Op::ReplaceNode(replace) = &op {
+            self.check_replaceable(replace).await?;
+        }
+        let began = Instant::now();
+        let traced = Began::now().map(|at| (at, About::op(&op).what));
+        let proposed = self.group.propose(op, deadline.saturating_duration_since(began)).await;
+        if proposed.is_ok() {
+            self.metrics.committed(began.elapsed());
+        }
+        if let (Some((began, what)), Ok(Outcome::Command(reply))) = (traced, &proposed) {
+            began.end(Trace::of_reply(&reply.to_wire()), Step::Commit(what));
+        }
+        Ok(proposed?)
+    }
+
+    /// Returns when this node has applied all that was acknowledged anywhere before the call.
+    pub async fn catch_up(&self, timeout: Duration) -> Result<(), ApiError> {
+        let deadline = Instant::now() + self.group.distance().allow_for(timeout);
+        let goal = self
+            .at_leader(RequestKind::Read, deadline, |leader| async {
+                match leader {
+                    Leader::Here => self.barrier_here(deadline).await,
+                    Leader::There(LeaderEndpoint { channel, .. }) => {
+                        let cluster_id = self.cluster_id.clone().into();
+                        let request = self.links.request(BarrierRequest { cluster_id });
+                        let mut client = ForwardClient::new(channel);
+                        match timeout_at(deadline, client.barrier(request)).await {
+                            Ok(Ok(reply)) => Ok(reply.into_inner().applied),
+                            Ok(Err(status)) => Err(judge(&status)),
+                            Err(_) => Err(ApiError::Unknown),
+                        }
+                    }
+                }
+            })
+            .await?;
+        while self.group.status().applied < goal {
+            if Instant::now() >= deadline || self.group.stall().is_some() {
+                let behind = "this node has not caught up with the leader; try another node";
+                return Err(ApiError::Unavailable(behind.to_owned()));
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
+    }
+
+    #[doc(hidden)]
+    pub async fn barrier_here(&self, deadline: Instant) -> Result<u64, ApiError> {
+        let left = deadline.saturating_duration_since(Instant::now());
+        self.group.read_barrier(left).await?;
+        Ok(self.group.status().applied)
+    }
+
+    /// Makes `attempt`s at the leader until one is done or refused, the majority is known to be gone or the deadline is
+    /// there. An attempt is given up as lost when its leader is not the leader any more.
+    pub async fn at_leader<T, F, Fut>(
+        &self,
+        kind: RequestKind,
+        deadline: Instant,
+        attempt: F,
+    ) -> Result<T, ApiError>
+    where
+        F: Fn(Leader) -> Fut,
+        Fut: Future<Output = Result<T, ApiError>>,
+    {
+        self.attempt(kind, deadline, &mut false, attempt).await
+    }
+
+    /// As [`Self::at_leader`]; `lost` says afterwards whether one of the attempts was lost.
+    async fn attempt<T, F, Fut>(
+        &self,
+        kind: RequestKind,
+        deadline: Instant,
+        lost: &mut bool,
+        attempt: F,
+    ) -> Result<T, ApiError>
+    where
+        F: Fn(Leader) -> Fut,
+        Fut: Future<Output = Result<T, ApiError>>,
+    {
+        let unavailable_until = deadline.min(Instant::now() + UNAVAILABLE_TIMEOUT);
+        let mut statuses = self.group.status_changes();
+        loop {
+            let (known, leader) = {
+                let status = statuses.borrow_and_update();
+                (status.leader, self.leader(&status))
+            };
+            let tried = match leader {
+                Err(refusal) => Err(refusal),
+                Ok(here @ Leader::Here) => attempt(here).await,
+                Ok(there) => tokio::select! {
+                    biased;
+                    tried = attempt(there) => tried,
+                    () = leader_changed(&mut statuses, known) => Err(ApiError::Unknown),
+                },
+            };
+            let refusal = match tried {
+                Ok(done) => return Ok(done),
+                Err(refusal) => refusal,
+            };
+            let refusal = match (refusal.kind(), kind) {
+                // What refuses it now did not see an attempt that was lost before.
+                (ErrorKind::Refused, _) => {
+                    return Err(if *lost { ApiError::Unknown } else { refusal });
+                }
+                (ErrorKind::Unknown, RequestKind::Edit) => {
+                    *lost = true;
+                    ApiError::Unknown
+                }
+                (ErrorKind::Unknown, RequestKind::Read) if refusal == ApiError::Unknown => {
+                    ApiError::Unavailable("the leader did not answer in time; try again".to_owned())
+                }
+                (ErrorKind::Unknown | ErrorKind::Retryable, _) => refusal,
+            };
+            let now = Instant::now();
+            let is_over = match &refusal {
+                ApiError::Unavailable(_) if !*lost => now >= unavailable_until,
+                _ => now >= deadline,
+            };
+            if let Some(refusal) = self.last_word(refusal, *lost, is_over) {
+                return Err(refusal);
+            }
+            tokio::select! {
+                Ok(()) = statuses.changed() => {}
+                () = sleep_until(deadline.min(now + RETRY_EVERY)) => {}
+            }
+        }
+    }
+
+    /// The answer, if there is to be no further attempt after one that ended in `refusal`. `lost`: an attempt was lost.
+    /// `is_over`: there is no time for a further one.
+    fn last_word(&self, refusal: ApiError, lost: bool, is_over: bool) -> Option<ApiError> {
+        if lost {
+            return is_over.then_some(ApiError::Unknown);
+        }
+        match refusal {
+            ApiError::NoQuorum | ApiError::NotLeader | ApiError::NoLeader => {
+                if self.group.lacks_majority() {
+                    return Some(ApiError::NoQuorum);
+                }
+                is_over.then_some(ApiError::NoLeader)
+            }
+            refusal => is_over.then_some(refusal),
+        }
+    }
+
+    fn leader(&self, status: &GroupStatus) -> Result<Leader, ApiError> {
+        // Such a node hears of no election, so whom it knows as the leader gets old.
+        if let Some(stall) = self.group.stall().filter(|_| !self.group.contact().is_live()) {
+            return Err(ProposeError::Stalled(stall).into());
+        }
+        let leader = status.leader.ok_or(ApiError::NoQuorum)?;
+        if leader == status.id {
+            return Ok(Leader::Here);
+        }
+        let member = status.members.iter().find(|member| member.id == leader);
+        let address = &member.ok_or(ApiError::NoQuorum)?.addresses.peers;
+        let channel = self.links.to(address)?;
+        Ok(Leader::There(LeaderEndpoint { address: address.clone(), channel }))
+    }
+}
+
+/// What a room or the state has rejected is a line at `info`, and all else one at `debug`: what was refused is told at `info` by
+/// whoever answers the client.
+fn log_outcome(about: About, outcome: &Result<Outcome, ApiError>, took: Duration) {
+    let About { what, session, room } = about;
+    let session = session.map(display);
+    let room = room.map(display);
+    let request = request::current().map(display);
+    let took_ms = took.as_millis() as u64;
+    let code = match outcome {
+        Ok(Outcome::Command(reply)) => reply.rejection.as_ref().map(Rejection::code),
+        Ok(Outcome::SessionsFull(_)) => Some(ErrorCode::SessionsFull),
+        Ok(Outcome::TracksFull(_)) => Some(ErrorCode::TracksFull),
+        Ok(_) => None,
+        Err(refusal) => Some(refusal.code()),
+    };
+    match (code.as_ref().map(ErrorCode::as_str), outcome) {
+        (None, _) => tracing::debug!(request, what, session, room, took_ms, "done"),
+        (Some(code), Ok(_)) => {
+            tracing::info!(request, what, session, room, code, took_ms, "rejected");
+        }
+        (Some(code), Err(_)) => {
+            tracing::debug!(request, what, session, room, code, took_ms, "not done");
+        }
+    }
+}
+
+async fn leader_changed(statuses: &mut watch::Receiver<GroupStatus>, leader: Option<u64>) {
+    // An error means that the group has stopped: then nothing changes any more.
+    if statuses.wait_for(|status| status.leader != leader).await.is_err() {
+        std::future::pending::<()>().await;
+    }
+}
+
+/// The outcome of several attempts, from that of the last one and whether an earlier one was lost.
+fn with_earlier(outcome: Result<Outcome, ApiError>, lost: bool) -> Result<Outcome, ApiError> {
+    match outcome {
+        Ok(outcome) if lost && !outcome.settles_earlier_attempts() => Err(ApiError::Unknown),
+        outcome => outcome,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use jam_proto::command::Reply;
+    use jam_proto::ids::Revision;
+    use jam_proto::time::SharedTime;
+
+    fn rejected(rejection: Rejection) -> Outcome {
+        Outcome::Command(Reply {
+            revision: Revision(0),
+            effective_at: SharedTime(0),
+            entry: None,
+            rejection: Some(rejection),
+        })
+    }
+
+    #[test]
+    fn a_session_that_is_gone_says_nothing_of_a_lost_attempt() {
+        let unknown_after_a_loss = [
+            rejected(Rejection::SessionExpired),
+            rejected(Rejection::Stale { number: 1, last: 2 }),
+            rejected(Rejection::NumberReused(1)),
+            Outcome::SessionsFull(3),
+            Outcome::TracksFull(3),
+        ];
+        for outcome in unknown_after_a_loss {
+            assert_eq!(with_earlier(Ok(outcome.clone()), false), Ok(outcome.clone()));
+            assert_eq!(
+                with_earlier(Ok(outcome.clone()), true),
+                Err(ApiError::Unknown),
+                "{outcome:?}"
+            );
+        }
+        // The session keeps what the room said, so it holds for each attempt.
+        let judged = rejected(Rejection::NoHistory);
+        assert_eq!(with_earlier(Ok(judged.clone()), true), Ok(judged));
+        let opened = Outcome::SessionOpened { existed: Some(true) };
+        assert_eq!(with_earlier(Ok(opened.clone()), true), Ok(opened));
+    }
+}

@@ -1,0 +1,49 @@
+//! Has a deferred song copied to a majority before a command that names it is proposed. `apply` would refuse the command.
+
+use futures_util::future::BoxFuture;
+use jam_proto::ids::{RoomCode, TrackId};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::v1::command::Kind;
+use tokio::time::{Instant, timeout_at};
+
+use super::Forwarder;
+use crate::error::api_error::ApiError;
+
+/// Copies a track to a majority, or says why it could not. Songs are a layer above this one.
+pub(crate) type Confirm =
+    Box<dyn Fn(TrackId) -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
+
+impl Forwarder {
+    /// Only the first call has an effect.
+    #[doc(hidden)]
+    pub fn confirm_with(&self, confirm: Confirm) {
+        let _ = self.confirm.set(confirm);
+    }
+
+    /// Returns once a track is not deferred.
+    #[doc(hidden)]
+    pub async fn confirm(&self, track: TrackId, deadline: Instant) -> Result<(), ApiError> {
+        let Some(confirm) = self.confirm.get() else { return Ok(()) };
+        let slow = |_| Err("the song is still being copied to the nodes; try again".to_owned());
+        timeout_at(deadline, confirm(track))
+            .await
+            .unwrap_or_else(slow)
+            .map_err(ApiError::Unavailable)
+    }
+}
+
+/// The deferred track that a room command would queue. A room with an order has its previous song copied by the leader.
+pub(super) fn queued_by(op: &Op, state: &Shard) -> Option<TrackId> {
+    let Op::Command(command) = op else { return None };
+    let track = match command.command.as_ref()?.kind.as_ref()? {
+        Kind::Enqueue(enqueue) => TrackId::from_wire(&enqueue.track).ok()?,
+        Kind::Back(_) => {
+            let code = RoomCode::parse(&command.room).ok()?;
+            let room = state.room(&code).filter(|_| state.stored_order(&code).is_none())?;
+            room.history_at(state.last_stamp().max(room.last_effective())).pop()?.track
+        }
+        _ => return None,
+    };
+    state.is_deferred(&track).then_some(track)
+}

@@ -1,0 +1,408 @@
+//! One Raft group and its rooms, as the rest of a node sees it. Openraft's own types stay behind it.
+
+mod doze;
+mod edge_lease;
+mod electorate;
+mod holders;
+mod inspect;
+mod propose;
+mod raise;
+mod reads;
+mod stall;
+mod transfer;
+mod voters;
+mod whole_log;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+pub use doze::Doze;
+pub(crate) use edge_lease::EdgeLease;
+pub use holders::TooFewCopies;
+use jam_proto::author::Author;
+use jam_proto::ids::{PersonId, RoomCode};
+use jam_proto::limits::OPERATION_BYTES_MAX;
+use jam_proto::place;
+use jam_proto::shard::{Outcome, Shard};
+use jam_proto::time::{Flicks, SharedTime};
+use jam_proto::wire::log::v1::log_entry::Op;
+use openraft::async_runtime::WatchReceiver;
+use openraft::errors::ForwardToLeader;
+use propose::{Leading, Proposals};
+pub use raise::{RaiseError, raise_when_allowed};
+use reads::Reads;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout};
+use tonic::Status;
+use tonic::metadata::MetadataMap;
+
+pub use transfer::{Heir, TransferError};
+
+use crate::disk::identity::{Folder, Id, Stage};
+use crate::disk::space::DiskRoom;
+use crate::error::api_error::ApiError;
+use crate::net::peers::Distance;
+use crate::raft::contact::{self, Contact};
+use crate::raft::handle::PacedHandle;
+use crate::raft::link;
+use crate::raft::members::follow_status;
+pub use crate::raft::status::{GroupStatus, Member};
+use crate::raft::type_config::PacedTypes;
+use crate::task::opaque::Opaque;
+use crate::task::poll;
+
+/// Between two looks at whether Raft still runs.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// For building and storing a snapshot.
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
+/// Between two requests for one: Raft ignores them while it builds one, which may end below what is asked for.
+const SNAPSHOT_ASK_EVERY: Duration = Duration::from_millis(250);
+
+/// The leader's clock, as proposals are stamped with it.
+pub trait Stamper: Send + Sync {
+    /// Shared time now.
+    fn now(&self) -> SharedTime;
+    /// How far ahead a command for `room` is announced; `foreseen`: listeners have what it brings.
+    fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks;
+    /// Whether the clock epoch that this node is opening starts from a clock that never stopped.
+    fn opens_running_clock(&self) -> bool {
+        false
+    }
+    /// Whether it is known that the cluster had a leader a moment ago. If not, a stamp could use up the queues of an outage.
+    fn is_current(&self) -> bool {
+        true
+    }
+    /// How many people listen to `room`; `None`: that is not known yet.
+    fn people(&self, room: &RoomCode) -> Option<usize>;
+    /// How many of `people` do not listen to `room`.
+    fn absent(&self, _room: &RoomCode, _people: &[Author]) -> usize {
+        0
+    }
+    /// Whether a guest is connected to a node, or was within this time.
+    fn was_connected(&self, _guest: PersonId, _within: Duration) -> bool {
+        false
+    }
+    /// Whether a guest is known to be connected to no node, and so may be evicted.
+    fn is_idle(&self, _guest: PersonId) -> bool {
+        false
+    }
+}
+
+/// Why a proposal got no outcome.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ProposeError {
+    /// Not applied here: another node leads, if one is known. Never applied.
+    #[error("this node does not lead")]
+    NotLeader {
+        /// Its id and address.
+        leader: Option<(u64, String)>,
+    },
+    /// No majority answers. Never applied.
+    #[error("no majority of the nodes answers; nothing was changed")]
+    NoQuorum,
+    /// Too few nodes hold a song that is to be registered. Never applied.
+    #[error(transparent)]
+    TooFewCopies(#[from] TooFewCopies),
+    /// The node is stopping or its disk failed. Never applied.
+    #[error("this node is stopping: {0}")]
+    Stopped(String),
+    /// This node waits for its disk. Never applied.
+    #[error("the node can't write its log: {0}; an operator has to free space or repair its disk")]
+    Stalled(String),
+    /// It is above the limit of one operation. Never applied.
+    #[error("an operation of {bytes} bytes is above the limit of {OPERATION_BYTES_MAX} bytes")]
+    TooLarge {
+        /// What it has.
+        bytes: usize,
+    },
+    /// The deadline passed; it may still be applied.
+    #[error("the outcome is unknown: it was not committed in time and may still be")]
+    Unknown,
+}
+
+impl From<ProposeError> for ApiError {
+    fn from(error: ProposeError) -> Self {
+        match error {
+            ProposeError::NotLeader { .. } => Self::NotLeader,
+            ProposeError::NoQuorum => Self::NoQuorum,
+            ProposeError::TooFewCopies(few) => Self::TooFewCopies(few.to_string()),
+            ProposeError::Stopped(_) | ProposeError::Stalled(_) => {
+                Self::Unavailable(error.to_string())
+            }
+            ProposeError::Unknown => Self::Unknown,
+            ProposeError::TooLarge { .. } => Self::Limit(error.to_string()),
+        }
+    }
+}
+
+/// Handle to a running group. Cheap to clone.
+#[derive(Clone)]
+pub struct Group {
+    inner: Opaque<Inner>,
+}
+
+struct Inner {
+    handle: Arc<PacedHandle>,
+    leading: Arc<Leading>,
+    proposals: Proposals,
+    folder: Arc<Folder>,
+    statuses: watch::Receiver<GroupStatus>,
+    reads: Reads,
+    edge_lease: watch::Sender<Option<EdgeLease>>,
+    /// Until when requests wait for the first rise of the feature level.
+    first_raise: OnceLock<tokio::time::Instant>,
+}
+
+impl Group {
+    /// A group whose Raft runs.
+    pub(crate) fn new(
+        handle: Arc<PacedHandle>,
+        folder: Arc<Folder>,
+        stamper: Arc<dyn Stamper>,
+    ) -> Self {
+        let first = handle.status(&handle.raft.metrics().borrow_watched());
+        let (changes, statuses) = watch::channel(first);
+        tokio::spawn(follow_status(handle.clone(), folder.clone(), changes));
+        tokio::spawn(handle.clone().beat());
+        tokio::spawn(handle.clone().measure_round_trips());
+        let leading =
+            Arc::new(Leading { handle: handle.clone(), stopping: AtomicBool::new(false) });
+        let proposals = Proposals::start(leading.clone(), stamper);
+        let reads = Reads::new(leading.clone());
+        Self {
+            inner: Arc::new(Inner {
+                handle,
+                leading,
+                proposals,
+                folder,
+                statuses,
+                reads,
+                edge_lease: watch::Sender::default(),
+                first_raise: OnceLock::new(),
+            })
+            .into(),
+        }
+    }
+
+    /// The cluster's id.
+    pub fn cluster_id(&self) -> Id {
+        self.inner.handle.own.cluster.expect("Raft starts only in a cluster")
+    }
+
+    /// What names the data folders of the members, this node's first. Nodes tell it to nobody else.
+    pub fn folders(&self) -> Vec<[u8; 16]> {
+        let own = self.inner.handle.own.incarnation.0;
+        let others = self.inner.handle.folders().into_iter().filter(|folder| *folder != own);
+        std::iter::once(own).chain(others).collect()
+    }
+
+    /// Stamps, replicates and applies `op`. Only the leader can, and only once its `ClockEpoch` of
+    /// this term is applied (until then it answers `NotLeader { leader: None }`, as in an election).
+    pub async fn propose(&self, op: Op, timeout: Duration) -> Result<Outcome, ProposeError> {
+        self.inner.proposals.submit(op, timeout, false, self.status_changes()).await
+    }
+
+    /// As `propose`, for the `ClockEpoch` that opens a leadership.
+    pub async fn propose_epoch(&self, op: Op, timeout: Duration) -> Result<Outcome, ProposeError> {
+        self.inner.proposals.submit(op, timeout, true, self.status_changes()).await
+    }
+
+    /// Looks at the state. Keep it short: applying waits.
+    pub fn read<T>(&self, look: impl FnOnce(&Shard) -> T) -> T {
+        look(&self.inner.handle.state.read().shard)
+    }
+
+    /// As [`Group::read`], with the log index up to which the state was applied.
+    pub fn read_at<T>(&self, look: impl FnOnce(u64, &Shard) -> T) -> T {
+        let state = self.inner.handle.state.read();
+        look(state.applied.map_or(0, |applied| applied.index), &state.shard)
+    }
+
+    /// Where the group stands now.
+    pub fn status(&self) -> GroupStatus {
+        let handle = &self.inner.handle;
+        handle.status(&handle.raft.metrics().borrow_watched())
+    }
+
+    /// The status without the members, whose number does not add to its cost, and the log index of the membership.
+    #[doc(hidden)]
+    pub fn brief_status(&self) -> (GroupStatus, u64) {
+        let handle = &self.inner.handle;
+        let receiver = handle.raft.metrics();
+        let metrics = receiver.borrow_watched();
+        let membership = metrics.membership_config.log_id().as_ref().map_or(0, |id| id.index);
+        (handle.brief_status(&metrics), membership)
+    }
+
+    /// Whether this node hears a live leader: as a follower from that leader, as the leader from a majority.
+    pub fn contact(&self) -> Contact {
+        let handle = &self.inner.handle;
+        contact::judge(handle.heard.silent_for(Instant::now()), handle.election_max())
+    }
+
+    /// Room on the disk where Raft keeps its own.
+    pub fn disk_room(&self) -> DiskRoom {
+        self.inner.handle.snapshots.room.clone()
+    }
+
+    /// The longest time without a leader after which a node asks for votes.
+    pub fn election_max(&self) -> Duration {
+        self.inner.handle.election_max()
+    }
+
+    /// How far away the farthest voter is.
+    #[doc(hidden)]
+    pub fn distance(&self) -> &Arc<Distance> {
+        &self.inner.handle.pace().distance
+    }
+
+    /// The timeout of a call to a member that may take `near` on a LAN.
+    #[doc(hidden)]
+    pub fn timeout_for(&self, node: u64, near: Duration) -> Duration {
+        self.inner.handle.timeout_for(node, near)
+    }
+
+    /// Whether the majority of the nodes is known to be gone. While it is not, an election is under way or about to be.
+    pub fn lacks_majority(&self) -> bool {
+        self.inner.handle.lacks_majority()
+    }
+
+    /// Whether this node has applied what was committed when it started: as far as the first leader said, or as the leader itself.
+    pub fn has_caught_up(&self) -> bool {
+        let applied = self.inner.handle.state.read().applied.map_or(0, |applied| applied.index);
+        let status = self.status();
+        let leads = status.leads_with_lease && self.read(|shard| shard.epoch().term) == status.term;
+        leads || self.inner.handle.heard.has_caught_up(applied)
+    }
+
+    /// Wakes at each change of term, leader, lease or membership.
+    pub fn status_changes(&self) -> watch::Receiver<GroupStatus> {
+        self.inner.statuses.clone()
+    }
+
+    /// Builds a snapshot of what is applied now, or more. Answers the last log index that is in it for certain.
+    pub async fn snapshot(&self) -> Result<u64, ProposeError> {
+        let raft = &self.inner.handle.raft;
+        let mut metrics = raft.metrics();
+        // From the state: the metrics may not have caught up with what was acknowledged a moment ago.
+        let goal = self.inner.handle.state.read().applied;
+        let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
+        while metrics.borrow_watched().snapshot < goal {
+            if Instant::now() >= deadline {
+                return Err(ProposeError::Unknown);
+            }
+            self.inner.handle.state.demand_snapshot();
+            raft.trigger().snapshot().await.map_err(|fatal| self.inner.leading.stopped(&fatal))?;
+            let built = async {
+                while metrics.borrow_watched().snapshot < goal {
+                    if metrics.changed().await.is_err() {
+                        // Raft has stopped; asking again tells why.
+                        return;
+                    }
+                }
+            };
+            // Late or not, the next look finds what is true.
+            let _ = timeout(SNAPSHOT_ASK_EVERY, built).await;
+        }
+        Ok(goal.map_or(0, |goal| goal.index))
+    }
+
+    /// Builds a snapshot, and has all log entries in it removed. A follower that lacks one of them gets the snapshot.
+    pub async fn snapshot_and_purge(&self) -> Result<(), ProposeError> {
+        let index = self.snapshot().await?;
+        let purged = self.inner.handle.raft.trigger().purge_log(index).await;
+        purged.map_err(|fatal| self.inner.leading.stopped(&fatal))
+    }
+
+    /// Takes the members whose places the log has vacated out of the membership. Leader only.
+    pub async fn finish_removals(&self) -> Result<(), Status> {
+        self.inner.handle.finish_removals().await
+    }
+
+    /// Commits where nodes reach the member `id`, if it answers there. Answers where clients reach it. Leader only.
+    pub async fn move_member(&self, id: u64, address: &str) -> Result<String, ApiError> {
+        Ok(self.inner.handle.move_member(id, address).await?.clients)
+    }
+
+    /// Returns when Raft has stopped by itself, with the reason as a sentence: its disk has lost data, the log was written by a
+    /// newer build, this node must not go on, or a bug.
+    pub async fn failed(&self) -> String {
+        let mut fault = self.inner.handle.store.health();
+        let mut statuses = self.status_changes();
+        let mut is_running = true;
+        loop {
+            fault.mark_unchanged();
+            if let Some(reason) = self.failure() {
+                return reason;
+            }
+            // The metrics change with every commit, and this is for once in a node's life.
+            tokio::select! {
+                Ok(()) = fault.changed() => {}
+                changed = statuses.changed(), if is_running => is_running = changed.is_ok(),
+                () = poll::pause(POLL_INTERVAL) => {}
+            }
+        }
+    }
+
+    /// Why Raft has stopped by itself, if it has: a sentence.
+    pub fn failure(&self) -> Option<String> {
+        let handle = &self.inner.handle;
+        if let Some(reason) = handle.given_up.get().map(String::as_str).or(handle.state.newer()) {
+            return Some(reason.to_owned());
+        }
+        let untrusted = |reason| format!("this node can't be trusted any more: {reason}");
+        if let Some(fault) = self.inner.handle.store.failure() {
+            return Some(untrusted(fault));
+        }
+        let running = self.inner.handle.raft.metrics().borrow_watched().running_state.clone();
+        let fatal = running.err().filter(|_| !self.is_stopped())?;
+        Some(untrusted(format!("Raft has stopped: {fatal}")))
+    }
+
+    /// Whether `shutdown` was called.
+    pub fn is_stopped(&self) -> bool {
+        self.inner.leading.stopping.load(Ordering::Acquire)
+    }
+
+    /// Hands leadership over if it still must be, stops Raft and closes the store.
+    pub async fn shutdown(&self) {
+        if self.inner.leading.stopping.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        self.hand_over().await;
+        self.inner.handle.store.stop_waiting();
+        if let Err(error) = self.inner.handle.raft.shutdown().await {
+            tracing::error!(%error, "Raft panicked");
+        }
+        if let Err(error) = self.inner.handle.store.close().await {
+            tracing::error!(%error, "the Raft store was not closed cleanly");
+        }
+    }
+
+    /// Puts into a call to the member `node` who calls whom, so that it can be sure.
+    pub fn sign(&self, node: u64, metadata: &mut MetadataMap) -> Result<(), Status> {
+        let handle = &self.inner.handle;
+        let target = handle.node(node);
+        let target = target
+            .ok_or_else(|| Status::unavailable(format!("there is no node {}", place::of(node))))?;
+        metadata.insert_bin(link::HEADER_KEY, link::header(&handle.own, node, &target));
+        Ok(())
+    }
+
+    /// Checks that a call is meant for this node and its data folder, and comes from a member's.
+    pub fn admit(&self, metadata: &MetadataMap) -> Result<(), Status> {
+        self.inner.handle.caller(metadata).map(drop)
+    }
+
+    /// The data folder's own place and stage, for status.
+    pub fn stage(&self) -> Stage {
+        self.inner.folder.identity().stage
+    }
+}
+
+fn not_leader(forward: ForwardToLeader<PacedTypes>) -> ProposeError {
+    ProposeError::NotLeader {
+        leader: forward.leader_id.zip(forward.leader_node.map(|node| node.addresses.peers)),
+    }
+}

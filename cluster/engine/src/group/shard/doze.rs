@@ -1,0 +1,50 @@
+//! Lets frequent polls slow down while a single node has nothing to do.
+
+use std::time::Duration;
+
+use openraft::async_runtime::WatchReceiver;
+
+use super::Group;
+use crate::task::poll;
+
+const DOZING_INTERVAL: Duration = Duration::from_secs(1);
+/// A node with more rooms is no laptop, and looking at them all would cost more than it saves.
+const ROOMS_MAX: usize = 64;
+
+/// The pauses of one loop, whose work depends on the log and on rooms that play.
+#[derive(Default)]
+pub struct Doze {
+    /// The log index that was applied when the last pause began.
+    applied: u64,
+}
+
+impl Doze {
+    /// As [`poll::pause`], but for a second if this is the only node, no room plays, and the last round saw the current state.
+    /// A new log entry ends that early.
+    pub async fn pause(&mut self, group: &Group, interval: Duration) {
+        let handle = &group.inner.handle;
+        let may_doze = interval < DOZING_INTERVAL && handle.heard.is_alone();
+        let is_idle = may_doze
+            && group.read_at(|applied, shard| {
+                let mut rooms = shard.rooms().enumerate();
+                std::mem::replace(&mut self.applied, applied) == applied
+                    && rooms.all(|(nth, (_, room))| nth < ROOMS_MAX && !room.is_playing())
+            });
+        if is_idle {
+            let mut metrics = handle.raft.metrics();
+            let is_current = |index: Option<u64>| index <= Some(self.applied);
+            let entry = async {
+                while is_current(metrics.borrow_watched().last_applied.map(|id| id.index)) {
+                    if metrics.changed().await.is_err() {
+                        return;
+                    }
+                }
+            };
+            tokio::select! {
+                () = poll::pause(DOZING_INTERVAL) => return,
+                () = entry => {}
+            }
+        }
+        poll::pause(interval).await;
+    }
+}

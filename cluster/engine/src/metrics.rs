@@ -1,0 +1,275 @@
+//! What a node counts, for Prometheus.
+
+pub mod evictions;
+pub mod labels;
+pub mod last_backup;
+
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use prometheus::core::Collector;
+use prometheus::proto::{Counter, Gauge, Metric, MetricFamily, MetricType};
+use prometheus::{
+    Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, Opts, TextEncoder,
+};
+use tokio::time::Instant;
+
+use crate::error::api_error::ApiError;
+use crate::metrics::evictions::Evictions;
+
+/// Upper bounds of the buckets of commit times, round trips and lags, in seconds.
+pub(crate) const BUCKETS: [f64; 10] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0, 5.0];
+
+/// Where few commit, a slow commit counts half after so long: whoever presses a key waits for it.
+const COMMIT_HALVES_MS: f64 = 5_000.0;
+
+/// Counters of this process.
+#[derive(Debug)]
+pub struct Metrics {
+    /// By code; `ok` for what was committed.
+    proposals: IntCounterVec,
+    pending: IntGauge,
+    failed: IntCounter,
+    commits: Histogram,
+    /// By the place of the other node.
+    round_trips: HistogramVec,
+    recent_commit_ns: AtomicI64,
+    /// When that was noted, in ms since `began`.
+    recent_commit_ms: AtomicI64,
+    began: Instant,
+    /// Clock probes answered.
+    pub probes: AtomicU64,
+    slow_watchers: AtomicU64,
+    stuck_connections: AtomicU64,
+    backup_failures: AtomicU64,
+    /// Sessions that were closed for others.
+    pub evictions: Evictions,
+}
+
+impl Default for Metrics {
+    fn default() -> Self {
+        let commits =
+            HistogramOpts::new("jam_commit_seconds", "From proposing to applied, on the leader.");
+        let proposals = counters(
+            "jam_proposals_total",
+            "Proposals that this node's clients made, by how they ended.",
+            "code",
+        );
+        let round_trips = HistogramOpts::new(
+            "jam_network_peer_round_trip_time_seconds",
+            "Round trips from this node to the leader.",
+        );
+        // There from the first page on, so that its rise is seen.
+        proposals.with_label_values(&["ok"]);
+        Self {
+            proposals,
+            pending: IntGauge::new(
+                "jam_server_proposals_pending",
+                "Proposals of this node's clients that wait for their outcome.",
+            )
+            .expect("the name is valid"),
+            failed: IntCounter::new(
+                "jam_server_proposals_failed_total",
+                "Proposals of this node's clients that were refused, or whose outcome is unknown.",
+            )
+            .expect("the name is valid"),
+            commits: Histogram::with_opts(commits.buckets(BUCKETS.to_vec()))
+                .expect("the name is valid, and the bounds rise"),
+            round_trips: HistogramVec::new(round_trips.buckets(BUCKETS.to_vec()), &["to"])
+                .expect("the names are valid, and the bounds rise"),
+            recent_commit_ns: AtomicI64::default(),
+            recent_commit_ms: AtomicI64::default(),
+            began: Instant::now(),
+            probes: AtomicU64::default(),
+            slow_watchers: AtomicU64::default(),
+            stuck_connections: AtomicU64::default(),
+            backup_failures: AtomicU64::default(),
+            evictions: Evictions::default(),
+        }
+    }
+}
+
+/// Counters that differ in one label.
+pub fn counters(name: &str, help: &str, label: &str) -> IntCounterVec {
+    IntCounterVec::new(Opts::new(name, help), &[label]).expect("the name and the label are valid")
+}
+
+/// A proposal that waits for its outcome, for as long as this is kept.
+pub struct Pending<'a>(&'a IntGauge);
+
+impl Drop for Pending<'_> {
+    fn drop(&mut self) {
+        self.0.dec();
+    }
+}
+
+impl Metrics {
+    /// A client of this node has made a proposal.
+    pub fn proposing(&self) -> Pending<'_> {
+        self.pending.inc();
+        Pending(&self.pending)
+    }
+
+    /// A proposal of a client of this node ended.
+    pub fn proposed(&self, outcome: Result<(), &ApiError>) {
+        let code = outcome.err().map(ApiError::code);
+        let code = code.as_ref().map_or("ok", ErrorCode::as_str);
+        self.proposals.with_label_values(&[code]).inc();
+        self.failed.inc_by(outcome.is_err().into());
+    }
+
+    /// The node at this place has answered a clock probe.
+    pub fn round_trip(&self, place: u64, took: Duration) {
+        self.round_trips.with_label_values(&[place.to_string()]).observe(took.as_secs_f64());
+    }
+
+    /// This node, as the leader, committed a proposal.
+    pub fn committed(&self, took: Duration) {
+        self.commits.observe(took.as_secs_f64());
+        // A peak counts at once, and fades over some tens of commits and with time. Two that race lose one
+        // of them, which does not matter here.
+        let took_ns = i64::try_from(took.as_nanos()).unwrap_or(i64::MAX);
+        let before_ns = self.recent_commit_ns();
+        self.recent_commit_ns.store(took_ns.max(before_ns - before_ns / 16), Relaxed);
+        self.recent_commit_ms.store(self.now_ms(), Relaxed);
+    }
+
+    /// About how long a commit takes at worst just now, ns.
+    pub fn recent_commit_ns(&self) -> i64 {
+        let quiet_ms = self.now_ms() - self.recent_commit_ms.load(Relaxed);
+        let fades = (-quiet_ms as f64 / COMMIT_HALVES_MS).exp2();
+        (self.recent_commit_ns.load(Relaxed) as f64 * fades) as i64
+    }
+
+    /// How long this node has run.
+    pub fn uptime(&self) -> Duration {
+        self.began.elapsed()
+    }
+
+    fn now_ms(&self) -> i64 {
+        i64::try_from(self.began.elapsed().as_millis()).unwrap_or(i64::MAX)
+    }
+
+    /// So many watchers were dropped for being slow.
+    pub fn slow_watchers(&self, count: u64) {
+        self.slow_watchers.fetch_add(count, Relaxed);
+    }
+
+    /// Of so many connections something was ended that their clients did not take.
+    pub fn stuck_connections(&self, count: u64) {
+        self.stuck_connections.fetch_add(count, Relaxed);
+    }
+
+    /// A scheduled backup failed, or the removal of old ones.
+    pub fn backup_failed(&self) {
+        self.backup_failures.fetch_add(1, Relaxed);
+    }
+
+    /// Writes the counters.
+    pub fn write(&self, page: &mut Page) {
+        page.add(&self.proposals);
+        page.add(&self.pending);
+        page.add(&self.failed);
+        page.add(&self.commits);
+        page.add(&self.round_trips);
+        page.counter("jam_clock_probes_total", "Clock probes answered.", self.probes.load(Relaxed));
+        let slow = self.slow_watchers.load(Relaxed);
+        page.counter("jam_slow_watchers_total", "Watchers dropped for being slow.", slow);
+        page.counter(
+            "jam_stuck_connections_total",
+            "Connections with answers that were ended since their client did not take them.",
+            self.stuck_connections.load(Relaxed),
+        );
+        let help = "Times that a scheduled backup failed, or the removal of old ones.";
+        page.counter("jam_backup_failures_total", help, self.backup_failures.load(Relaxed));
+        self.evictions.write(page);
+    }
+}
+
+/// What a node answers to `GET /metrics`, as it is put together.
+#[derive(Debug, Default)]
+pub struct Page(Vec<MetricFamily>);
+
+impl Page {
+    /// What a metric of the library's has counted, in the order of its labels.
+    pub fn add(&mut self, metric: &impl Collector) {
+        let mut families = metric.collect();
+        // The format has no families without a sample.
+        families.retain(|family| !family.get_metric().is_empty());
+        let labels = |metric: &Metric| -> Vec<String> {
+            metric.get_label().iter().map(|label| label.value().to_owned()).collect()
+        };
+        for family in &mut families {
+            family.mut_metric().sort_by_cached_key(labels);
+        }
+        self.0.extend(families);
+    }
+
+    /// A figure that rises and falls.
+    pub fn gauge(&mut self, name: &str, help: &str, value: f64) {
+        let mut gauge = Gauge::default();
+        gauge.set_value(value);
+        self.one(name, help, MetricType::GAUGE, Metric::from_gauge(gauge));
+    }
+
+    /// A figure that only rises while the process runs.
+    pub fn counter(&mut self, name: &str, help: &str, count: u64) {
+        self.seconds(name, help, count as f64);
+    }
+
+    /// The same for a sum of time.
+    pub fn seconds(&mut self, name: &str, help: &str, sum: f64) {
+        let mut counter = Counter::default();
+        let mut metric = Metric::default();
+        counter.set_value(sum);
+        metric.set_counter(counter);
+        self.one(name, help, MetricType::COUNTER, metric);
+    }
+
+    fn one(&mut self, name: &str, help: &str, kind: MetricType, metric: Metric) {
+        let mut family = MetricFamily::default();
+        family.set_name(name.to_owned());
+        family.set_help(help.to_owned());
+        family.set_field_type(kind);
+        family.set_metric(vec![metric]);
+        self.0.push(family);
+    }
+
+    /// In Prometheus' text format, 0.0.4.
+    pub fn text(&self) -> String {
+        TextEncoder::new().encode_to_string(&self.0).expect("each family has a name and a sample")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn counts_what_happened() {
+        let metrics = Metrics::default();
+        drop(metrics.proposing());
+        let _waits = metrics.proposing();
+        metrics.proposed(Ok(()));
+        metrics.proposed(Err(&ApiError::NoQuorum));
+        metrics.committed(Duration::from_millis(3));
+        metrics.committed(Duration::from_secs(9));
+        let mut page = Page::default();
+        metrics.write(&mut page);
+        for line in [
+            "jam_proposals_total{code=\"no_quorum\"} 1",
+            "jam_server_proposals_failed_total 1",
+            "jam_server_proposals_pending 1",
+            "jam_commit_seconds_bucket{le=\"0.005\"} 1",
+            "jam_commit_seconds_bucket{le=\"5\"} 1",
+            "jam_commit_seconds_bucket{le=\"+Inf\"} 2",
+        ] {
+            let text = page.text();
+            assert!(text.lines().any(|found| found == line), "{line} is not in\n{text}");
+        }
+        assert_eq!(metrics.recent_commit_ns(), 9_000_000_000);
+        tokio::time::advance(Duration::from_secs(10)).await;
+        assert_eq!(metrics.recent_commit_ns(), 2_250_000_000);
+    }
+}

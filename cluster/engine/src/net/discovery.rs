@@ -1,0 +1,75 @@
+//! Announces this node's peer port by mDNS, and collects those of its cluster. Announcements are not authenticated.
+
+use std::collections::VecDeque;
+use std::net::{IpAddr, SocketAddr};
+
+use if_addrs::IfAddr;
+use ipnet::IpNet;
+use mdns_sd::{IfKind, Receiver, ServiceDaemon, ServiceEvent, ServiceInfo};
+
+const SERVICE: &str = "_jam-node._tcp.local.";
+/// The latest announcements are kept.
+const FOUND_MAX: usize = 32;
+
+/// Runs on the interface of one address, until it is dropped.
+pub struct Discovery {
+    daemon: ServiceDaemon,
+    events: Receiver<ServiceEvent>,
+    /// Begins the instance names of this cluster.
+    prefix: String,
+    own: SocketAddr,
+    subnet: Option<IpNet>,
+    found: VecDeque<SocketAddr>,
+}
+
+impl Discovery {
+    pub fn start(ca_fingerprint: &str, own: SocketAddr) -> mdns_sd::Result<Self> {
+        let prefix = format!("jam-{}-", &blake3::hash(ca_fingerprint.as_bytes()).to_hex()[..12]);
+        // A new name each time, so that no cache has an old address for it.
+        let name = format!("{prefix}{:08x}", rand::random::<u32>());
+        let host = format!("{name}.local.");
+        let text = [("txtvers", "1")];
+        let service = ServiceInfo::new(SERVICE, &name, &host, own.ip(), own.port(), &text[..])?;
+        let daemon = ServiceDaemon::new()?;
+        daemon.disable_interface(IfKind::All)?;
+        daemon.enable_interface(IfKind::Addr(own.ip()))?;
+        daemon.register(service)?;
+        let events = daemon.browse(SERVICE)?;
+        Ok(Self { daemon, events, prefix, own, subnet: subnet(own.ip()), found: VecDeque::new() })
+    }
+
+    /// The addresses in this machine's subnet that were announced for this cluster.
+    pub fn found(&mut self) -> Vec<String> {
+        for event in self.events.try_iter() {
+            let ServiceEvent::ServiceResolved(service) = event else { continue };
+            for ip in
+                service.addresses.iter().filter(|_| service.fullname.starts_with(&self.prefix))
+            {
+                let address = SocketAddr::new(ip.to_ip_addr(), service.port);
+                if address != self.own && self.subnet.is_some_and(|it| it.contains(&address.ip())) {
+                    self.found.retain(|it| *it != address);
+                    self.found.push_front(address);
+                    self.found.truncate(FOUND_MAX);
+                }
+            }
+        }
+        self.found.iter().map(SocketAddr::to_string).collect()
+    }
+}
+
+impl Drop for Discovery {
+    fn drop(&mut self) {
+        if let Err(error) = self.daemon.shutdown() {
+            tracing::debug!(%error, "mDNS did not stop");
+        }
+    }
+}
+
+fn subnet(own: IpAddr) -> Option<IpNet> {
+    let interface = if_addrs::get_if_addrs().ok()?.into_iter().find(|it| it.ip() == own)?;
+    let bits = match interface.addr {
+        IfAddr::V4(address) => address.prefixlen,
+        IfAddr::V6(address) => address.prefixlen,
+    };
+    IpNet::new(own, bits).ok()
+}

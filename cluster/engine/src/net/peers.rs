@@ -1,0 +1,213 @@
+//! Connections to other nodes: one long-lived channel to each address, opened when it is needed.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use jam_link::{Address, ChannelPool, KeepAlive, Options};
+use jam_proto::error_code::{ErrorCode, never_sent};
+use jam_world::World;
+use tonic::metadata::MetadataValue;
+use tonic::transport::Channel;
+use tonic::{Code, Request, Status};
+
+use crate::error::api_error::ApiError;
+use crate::net::credential::Credential;
+use crate::task::request;
+
+/// On a request that another node passed on. It is served here or refused, never passed on again. It comes in only with
+/// the credential of a node, and at its door (`api/admission.rs`).
+pub const FORWARDED_KEY: &str = "jam-forwarded";
+
+/// Enough for the TCP and TLS handshakes with another continent.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// For requests that a client waits for, while all voters are near.
+const NEAR_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+const NEAR_ROUND_TRIP_MAX: Duration = Duration::from_millis(100);
+
+/// Only what is sent in this time has an unknown outcome; what comes later is refused.
+const KEEP_ALIVE: KeepAlive = KeepAlive::millis(250, 500);
+const FAR_KEEP_ALIVE: KeepAlive = KeepAlive::millis(500, 1500);
+/// Longer than the pause between bursts of clock probes, which notice a silent peer themselves.
+const PROBED_KEEP_ALIVE: KeepAlive = KeepAlive::millis(1200, 800);
+
+/// The measured round trip to the farthest voter.
+#[derive(Debug, Default)]
+pub struct Distance {
+    micros: AtomicU64,
+}
+
+impl Distance {
+    pub fn set(&self, round_trip: Duration) {
+        self.micros.store(round_trip.as_micros() as u64, Ordering::Relaxed);
+    }
+
+    /// Zero if it is not known.
+    pub fn round_trip(&self) -> Duration {
+        Duration::from_micros(self.micros.load(Ordering::Relaxed))
+    }
+
+    /// The timeout of an exchange that may take `near` on a LAN: two round trips more to connect, one for the call, and two for
+    /// the leader to hear a majority.
+    pub fn allow_for(&self, near: Duration) -> Duration {
+        near + self.round_trip() * 5
+    }
+}
+
+/// How a node connects to its peers. Each kind of traffic says how soon a silent one is given up.
+pub const fn options(keep_alive: KeepAlive) -> Options {
+    Options {
+        connect_timeout: Some(CONNECT_TIMEOUT),
+        keep_alive: Some(keep_alive),
+        window_bytes: None,
+    }
+}
+
+/// The address of a peer, as the membership has it.
+pub fn parse(address: &str) -> Result<Address, ApiError> {
+    Address::parse(address).map_err(|error| ApiError::Unavailable(error.to_string()))
+}
+
+/// Channels to the other nodes. A channel connects again by itself.
+#[derive(Debug)]
+pub struct NodeChannels {
+    credential: Credential,
+    near: ChannelPool,
+    far: ChannelPool,
+    probed: ChannelPool,
+    distance: OnceLock<Arc<Distance>>,
+}
+
+impl NodeChannels {
+    /// With what each call carries.
+    pub fn new(world: &World, credential: Credential) -> Self {
+        let near = Options { connect_timeout: Some(NEAR_CONNECT_TIMEOUT), ..options(KEEP_ALIVE) };
+        Self {
+            credential,
+            near: ChannelPool::new(world, near),
+            far: ChannelPool::new(world, options(FAR_KEEP_ALIVE)),
+            probed: ChannelPool::new(world, options(PROBED_KEEP_ALIVE)),
+            distance: OnceLock::new(),
+        }
+    }
+
+    /// Uses longer timeouts from now on whenever the voters are far away.
+    pub(crate) fn adapt_to(&self, distance: Arc<Distance>) {
+        self.distance.get_or_init(|| distance);
+    }
+
+    fn channels(&self) -> &ChannelPool {
+        let is_far = self.distance.get().is_some_and(|it| it.round_trip() > NEAR_ROUND_TRIP_MAX);
+        if is_far { &self.far } else { &self.near }
+    }
+
+    /// The shared channel to a member. One that does not vote may be farther away than any voter.
+    pub fn to_member(&self, address: &str, votes: bool) -> Result<Channel, ApiError> {
+        if votes { self.to(address) } else { Ok(self.far.to(&parse(address)?, ())) }
+    }
+
+    /// The shared channel to `address`.
+    pub fn to(&self, address: &str) -> Result<Channel, ApiError> {
+        Ok(self.channels().to(&parse(address)?, ()))
+    }
+
+    /// A channel of one's own to `address`, which nothing else queues on.
+    pub fn own(&self, address: &str) -> Result<Channel, ApiError> {
+        Ok(self.channels().own(&parse(address)?))
+    }
+
+    /// As [`Self::own`], for a stream of clock probes.
+    pub(crate) fn for_probes(&self, address: &str) -> Result<Channel, ApiError> {
+        Ok(self.probed.own(&parse(address)?))
+    }
+
+    /// A request to a peer, with the credential and marked as passed on.
+    pub fn request<T>(&self, message: T) -> Request<T> {
+        let mut request = Request::new(message);
+        let metadata = request.metadata_mut();
+        metadata.insert(FORWARDED_KEY, MetadataValue::from_static("1"));
+        self.credential.sign(metadata);
+        request::sign(metadata);
+        request
+    }
+
+    /// What each call carries.
+    pub fn credential(&self) -> &Credential {
+        &self.credential
+    }
+}
+
+/// Whether a request was passed on by another node.
+pub fn is_forwarded<T>(request: &Request<T>) -> bool {
+    request.metadata().contains_key(FORWARDED_KEY)
+}
+
+/// What a failed call to a peer says about its request. Its [`kind`](ApiError::kind) tells whether the peer may have done it.
+pub fn judge(status: &Status) -> ApiError {
+    match ErrorCode::of(status) {
+        Some(code) => judge_code(status.code(), code, status.message()),
+        None if never_sent(status) => ApiError::NoQuorum,
+        None if status.code() == Code::Unimplemented => {
+            ApiError::Unavailable("the leader runs another version of jamd".to_owned())
+        }
+        None => ApiError::Unknown,
+    }
+}
+
+/// As [`judge`], for an error that came with a stable code.
+pub fn judge_code(grpc: Code, code: ErrorCode, message: &str) -> ApiError {
+    match code {
+        ErrorCode::NotLeader => ApiError::NotLeader,
+        // A leader that has lost the majority. Another one may have been elected, so this node judges for itself.
+        ErrorCode::NoQuorum => ApiError::NoQuorum,
+        ErrorCode::NoLeader => ApiError::NoLeader,
+        ErrorCode::Unavailable => ApiError::Unavailable(message.to_owned()),
+        // What is wrong is between the nodes, not between them and whoever asked.
+        ErrorCode::PeerToken => ApiError::Unavailable(format!(
+            "the leader refuses this node's calls, so try another node: {message}"
+        )),
+        ErrorCode::Unknown => ApiError::Unknown,
+        code => ApiError::Relayed { grpc, code, message: message.to_owned() },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::error_code::ErrorKind;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_peer_that_is_down_never_got_it() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+        let address = listener.local_addr().expect("its address").to_string();
+        drop(listener);
+        let links = NodeChannels::new(&World::real(), Credential::default());
+        let channel = links.to(&address).expect("a channel");
+        let mut rooms = jam_proto::wire::v1::rooms_client::RoomsClient::new(channel);
+        let request = links.request(jam_proto::wire::v1::ListRoomsRequest {});
+        assert!(is_forwarded(&request));
+        let status = rooms.list_rooms(request).await.expect_err("nobody is there");
+        assert_eq!(judge(&status), ApiError::NoQuorum);
+    }
+
+    #[test]
+    fn what_may_have_been_done_is_not_called_refused() {
+        assert_eq!(judge(&ApiError::Unknown.into()), ApiError::Unknown);
+        assert_eq!(judge(&Status::unavailable("connection reset")), ApiError::Unknown);
+        assert_eq!(judge(&ApiError::NotLeader.into()), ApiError::NotLeader);
+    }
+
+    #[test]
+    fn a_refusal_is_passed_on_as_it_was() {
+        let status = Status::from(ApiError::Limit("too long".to_owned()));
+        let refusal = judge(&status);
+        assert_eq!(refusal.kind(), ErrorKind::Refused);
+        let relayed = Status::from(refusal);
+        assert_eq!(relayed.code(), status.code());
+        assert_eq!(
+            (ErrorCode::of(&relayed), relayed.message()),
+            (Some(ErrorCode::Limit), "too long")
+        );
+    }
+}

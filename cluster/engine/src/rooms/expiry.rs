@@ -1,0 +1,104 @@
+//! Rooms that nobody hears or edits: after a while the leader has the log close them.
+//!
+//! Who listens is not in the log. So the leader marks a room as heard, at most once a day, and the next leader goes on from there.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use jam_proto::ids::RoomCode;
+use jam_proto::room::Room;
+use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{ExpireRoom, MarkHeard};
+use tokio::time::Instant;
+
+use crate::time::leader_jobs::{Job, Leader, Needs};
+use crate::time::presence::Presence;
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
+/// Whoever listens for less than this may go unnoticed.
+const POLL_INTERVAL: Duration = Duration::from_secs(30);
+const PROPOSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Rooms that are looked at, and proposed about, before other work gets its turn.
+const AT_ONCE: usize = 64;
+
+/// When rooms expire.
+#[derive(Clone, Copy, Debug)]
+pub struct Expiry {
+    after: Duration,
+    /// A day, unless rooms last for less than a few days.
+    mark_every: Duration,
+}
+
+impl Expiry {
+    /// Rooms expire that were not in use for so long.
+    pub fn after(after: Duration) -> Self {
+        Self { after, mark_every: DAY.min(after / 4) }
+    }
+
+    /// In how many seconds a room expires, once half of its time has passed.
+    pub fn warning(self, state: &Shard, code: &RoomCode, now: SharedTime) -> Option<u64> {
+        let idle = idle_for(state, code, now).filter(|idle| *idle >= self.after / 2)?;
+        Some(self.after.saturating_sub(idle).as_secs())
+    }
+
+    /// What is to be proposed about a room. `people` says how many listen, if that is known.
+    fn due(
+        self,
+        state: &Shard,
+        room: &Room,
+        now: SharedTime,
+        people: impl FnOnce() -> Option<usize>,
+    ) -> Option<Op> {
+        let code = room.code();
+        let revision = room.revision().0;
+        let idle = idle_for(state, code, now).filter(|idle| *idle >= self.mark_every)?;
+        if people()? > 0 {
+            return Some(Op::MarkHeard(MarkHeard { room: code.to_string() }));
+        }
+        let used = state.last_used(code)?.0;
+        // Somebody may have listened after the last mark, until the next one was due.
+        let has_expired = idle >= self.after + self.mark_every;
+        has_expired.then(|| Op::ExpireRoom(ExpireRoom { room: code.to_string(), revision, used }))
+    }
+}
+
+/// Marks the rooms that are heard, and closes those that have expired.
+pub struct ExpireRooms {
+    pub expiry: Expiry,
+    pub presence: Arc<Presence>,
+}
+
+impl Job for ExpireRooms {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL.min(self.expiry.mark_every / 2)
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        let Self { expiry, presence } = self;
+        let Leader { group, clock } = leader;
+        let state = group.read(Shard::clone);
+        let mut rooms = state.rooms().peekable();
+        while leader.has(Self::NEEDS) && rooms.peek().is_some() {
+            let mut proposals = Vec::new();
+            for (code, room) in rooms.by_ref().take(AT_ONCE) {
+                let due =
+                    expiry.due(&state, room, clock.now(), || presence.people(code, Instant::now()));
+                proposals.extend(due.map(|op| group.propose(op, PROPOSE_TIMEOUT)));
+            }
+            if let Some(error) = join_all(proposals).await.into_iter().find_map(Result::err) {
+                tracing::debug!(%error, "could not mark a room as active, or let it expire");
+            }
+            tokio::task::yield_now().await;
+        }
+    }
+}
+
+fn idle_for(state: &Shard, code: &RoomCode, now: SharedTime) -> Option<Duration> {
+    let idle = state.aged(now).since(state.last_used(code)?);
+    u64::try_from(idle.as_nanos()).ok().map(Duration::from_nanos)
+}

@@ -1,0 +1,18 @@
+//! What a node does for each feature above rooms and songs: its gRPC service, its background jobs, and what it derives from the
+//! replicated state. That state itself is in `jam_proto`.
+//!
+//! **This crate is internal.** It is no interface for other programs, and any release may change it. Use `jam_cluster` instead.
+//!
+//! # Layers
+//!
+//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
+//!
+//! | Layer | Job |
+//! | --- | --- |
+//! | `listening` | The speakers of accounts, plays and reports |
+//! | `library` | Music folders, search, and queueing from the catalog |
+#![allow(missing_docs, reason = "items are public only for the other crates of the node")]
+#![cfg_attr(test, allow(clippy::disallowed_methods))]
+
+pub mod library;
+pub mod listening;

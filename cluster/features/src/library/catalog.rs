@@ -1,0 +1,205 @@
+//! The `Catalog` service: search and browsing, from this node's own state.
+//!
+//! The search index and the sorted lists are derived from the replicated library. Each request first brings them up to date, so no
+//! answer is older than the state. One search and two listings run at a time, which bounds what they take from the music.
+
+mod artists;
+mod browse;
+pub mod extras;
+mod groups;
+mod lists;
+mod search;
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::group::shard::Doze;
+use jam_people::Requester;
+use jam_proto::ids::RoomCode;
+use jam_proto::library::{Selection, Viewer};
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::catalog_server::Catalog;
+use jam_proto::wire::v1::{GetRequest, ListRequest, Listing, Row, SearchRequest};
+use tokio::sync::{Mutex, Semaphore};
+use tokio::time::Instant;
+use tonic::{Request, Response, Status};
+
+pub use self::artists::{IGNORED_ARTICLES, main_artists, sort_key};
+pub use self::groups::{changes_lists, group_row, is_listed};
+pub use self::lists::{Lists, Query};
+use self::search::{Asker, Searcher};
+use super::changes::{Changes, browsing_viewer};
+use super::rows;
+
+const ROWS_DEFAULT: usize = 50;
+const ROWS_MAX: usize = 500;
+const WORDS_BYTES_MAX: usize = 1000;
+/// With two, a slow listing does not hold up the quick ones.
+const LISTINGS_MAX: usize = 2;
+const FOLLOW_INTERVAL: Duration = Duration::from_millis(500);
+
+pub struct CatalogService {
+    changes: Changes,
+    searcher: Arc<Mutex<Searcher>>,
+    pub lists: Arc<Lists>,
+    listings: Arc<Semaphore>,
+}
+
+impl CatalogService {
+    pub fn new(changes: Changes) -> Arc<Self> {
+        let listings = Arc::new(Semaphore::new(LISTINGS_MAX));
+        Arc::new(Self { changes, listings, searcher: Arc::default(), lists: Arc::default() })
+    }
+
+    /// Indexes changes as they come, so that the next search has little left to do.
+    pub async fn follow(self: Arc<Self>) {
+        let (mut indexed, mut doze) = (0, Doze::default());
+        loop {
+            let revision = self.changes.group.read(|state| state.library().revision());
+            if revision != indexed {
+                indexed = revision;
+                let searcher =
+                    self.with(&self.searcher, |it, state| it.follow(state.library())).await;
+                let lists = self.with_lists(|it, state| it.follow(state.library())).await;
+                if let Err(error) = searcher.and(lists) {
+                    tracing::warn!(%error, "can't update the search index");
+                }
+            }
+            doze.pause(&self.changes.group, FOLLOW_INTERVAL).await;
+        }
+    }
+
+    /// The best matches of each type in the catalog itself, without playlists and the uploads of rooms.
+    pub async fn find<const N: usize>(
+        &self,
+        viewer: Viewer,
+        words: &str,
+        pages: [(&'static str, Range<usize>); N],
+    ) -> Result<[Vec<Row>; N], ApiError> {
+        expect_few_words(words)?;
+        let (words, now) = (words.to_owned(), Instant::now());
+        self.with(&self.searcher, move |it, state| {
+            let asker = Asker { state, viewer: &viewer, name: "", now };
+            it.search_types(asker, &words, pages).map(|listing| listing.rows)
+        })
+        .await
+    }
+
+    /// Works off the threads that serve clients. The work holds its permit, since it goes on when the caller hangs up.
+    async fn with_lists<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Lists, &Shard) -> T + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let permit = self.listings.clone().acquire_owned().await;
+        let (lists, state) = (self.lists.clone(), self.changes.group.read(Shard::clone));
+        let work = move || {
+            let _permit = permit;
+            work(&lists, &state)
+        };
+        self.changes.compute(work).await
+    }
+
+    /// Works on a view, off the threads that serve clients. The state is read under the lock, so a view never moves backwards.
+    async fn with<View: Send + 'static, T: Send + 'static>(
+        &self,
+        view: &Arc<Mutex<View>>,
+        work: impl FnOnce(&mut View, &Shard) -> T + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let mut view = view.clone().lock_owned().await;
+        let state = self.changes.group.read(Shard::clone);
+        self.changes.compute(move || work(&mut view, &state)).await
+    }
+}
+
+#[tonic::async_trait]
+impl Catalog for CatalogService {
+    async fn search(&self, request: Request<SearchRequest>) -> Result<Response<Listing>, Status> {
+        let (who, request) = (Requester::of(request.extensions()), request.into_inner());
+        expect_few_words(&request.words)?;
+        if !extras::types(&request).iter().all(|kind| extras::TYPES.contains(kind)) {
+            return Err(invalid(
+                "the type must be song, album, artist, genre, playlist or podcast".to_owned(),
+            ));
+        }
+        let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
+        let now = Instant::now();
+        let listing = self.with(&self.searcher, move |searcher, state| {
+            let room = RoomCode::parse(&request.room).ok();
+            let extras = extras::extras(state, &viewer, room.as_ref(), &request);
+            let asker = Asker { state, viewer: &viewer, name: &request.user, now };
+            searcher.search(asker, &request, &extras, page(request.offset, request.limit))
+        });
+        Ok(Response::new(listing.await?))
+    }
+
+    async fn list(&self, request: Request<ListRequest>) -> Result<Response<Listing>, Status> {
+        let (who, request) = (Requester::of(request.extensions()), request.into_inner());
+        let query = Query::of_request(&request)?;
+        let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
+        let page = page(request.offset, request.limit);
+        let found = self
+            .with_lists(move |lists, state| lists.page(state, &viewer, "", &query, page))
+            .await?;
+        let rows = found.entries.into_iter().filter_map(|entry| entry.row).collect();
+        Ok(Response::new(Listing { rows, total: found.total }))
+    }
+
+    async fn get(&self, request: Request<GetRequest>) -> Result<Response<Listing>, Status> {
+        let (who, request) = (Requester::of(request.extensions()), request.into_inner());
+        if request.ids.len() > ROWS_MAX {
+            return Err(invalid(format!("ask for {ROWS_MAX} ids at most")));
+        }
+        let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
+        let rows = self.with_lists(move |lists, state| {
+            let ids = request.ids.iter().filter_map(|id| Selection::parse(id));
+            let rows: Vec<_> =
+                ids.clone().filter_map(|id| row(lists, state, &who, &viewer, id)).collect();
+            let only = ids.take(1).find(|_| rows.is_empty() && request.ids.len() == 1);
+            only.and_then(|id| state.restriction_in(&viewer, id)).map_or(Ok(rows), Err)
+        });
+        let rows = rows.await?.map_err(ApiError::from)?;
+        Ok(Response::new(Listing { total: rows.len() as u32, rows }))
+    }
+}
+
+fn row(
+    lists: &Lists,
+    state: &Shard,
+    who: &Requester,
+    viewer: &Viewer,
+    id: Selection,
+) -> Option<Row> {
+    match id {
+        Selection::Song(id) => Some(rows::song(state, state.item_for(viewer, id).ok()?)),
+        Selection::Group(group) => lists.group(state, viewer, group),
+        Selection::Playlist(id) => {
+            Some(rows::playlist(state, viewer, state.playlist_seen_by(viewer, id)?))
+        }
+        Selection::Track(id) => {
+            match state.library().items_of(id).find(|it| state.may_use(viewer, it)) {
+                Some(item) => Some(rows::song(state, item)),
+                None => Some(rows::track(id, state.track(&id).filter(|_| who.may_hear(id))?)),
+            }
+        }
+        _ => None,
+    }
+}
+
+fn expect_few_words(words: &str) -> Result<(), ApiError> {
+    if words.len() > WORDS_BYTES_MAX {
+        let message = format!("a search may have {WORDS_BYTES_MAX} bytes; use fewer words");
+        return Err(ApiError::Invalid(message));
+    }
+    Ok(())
+}
+
+pub(super) fn page(offset: u32, limit: u32) -> Range<usize> {
+    let limit = if limit == 0 { ROWS_DEFAULT } else { ROWS_MAX.min(limit as usize) };
+    offset as usize..limit.saturating_add(offset as usize)
+}
+
+fn invalid(message: String) -> Status {
+    ApiError::Invalid(message).into()
+}

@@ -1,0 +1,210 @@
+//! Sorted and filtered lists. A long one is kept until the library changes, so a page costs the same at any offset.
+//!
+//! Locks are held only to look up or store a result. Requests wait for each other only while the table that they need is updated.
+
+mod personal;
+mod query;
+mod sort;
+mod table;
+mod visible;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use jam_proto::author::{Author, FORGOTTEN_NAME};
+use jam_proto::library::{Group, ItemId, Library, Scope, Selection, Viewer};
+use jam_proto::order::{List, Slot};
+use jam_proto::playlists::{Playlist, User};
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::{BrowseEntry, BrowsePage, Row};
+
+use self::personal::Personal;
+pub use self::query::Query;
+use self::query::{Contents, Filter, Order};
+use self::sort::{Listed, Sorted, Sorter};
+use self::table::Table;
+use self::visible::Visible;
+use super::groups::{GroupRows, changes_lists};
+use crate::library::rows;
+
+/// Each takes 16 bytes a row.
+const CACHED_LISTS_MAX: usize = 16;
+/// A list of fewer songs is sorted for each request, and evicts no other.
+const CACHED_SONGS_MIN: usize = 200;
+
+/// Its methods may look at every item: call them off the threads that serve clients.
+#[derive(Default)]
+pub struct Lists {
+    current: Mutex<(Library, Arc<Generation>)>,
+    /// The next generation's table is made from it.
+    last_table: Mutex<Arc<Table>>,
+}
+
+/// What stays valid until a change that [`changes_lists`].
+#[derive(Default)]
+struct Generation {
+    table: OnceLock<Arc<Table>>,
+    visible: Cache<(Contents, Audience), Visible>,
+    sorted: Cache<(Query, Audience), Sorted>,
+    groups: GroupRows,
+}
+
+/// Who may share a result: all with one scope, or one person at one revision of the playlists and likes.
+type Audience = (Scope, Option<(User, u64)>);
+
+impl Lists {
+    /// Frees what an earlier library needed.
+    pub fn follow(&self, library: &Library) {
+        self.generation(library);
+    }
+
+    pub fn group(&self, state: &Shard, viewer: &Viewer, group: Group) -> Option<Row> {
+        self.generation(state.library()).groups.row(state, viewer, group)
+    }
+
+    /// `name` counts only without a login.
+    pub fn page(
+        &self,
+        state: &Shard,
+        viewer: &Viewer,
+        name: &str,
+        query: &Query,
+        page: Range<usize>,
+    ) -> BrowsePage {
+        let person = Author::new(viewer.person(), name);
+        let sorted = self.sorted(state, viewer, &person, query, page.start == 0);
+        let generation = self.generation(state.library());
+        let playlist = match query.contents.within {
+            Selection::Playlist(id) => state.playlist_seen_by(viewer, id),
+            _ => None,
+        };
+        let entries = sorted.rows.iter().skip(page.start).take(page.len()).filter_map(|it| {
+            let row = match query.contents.kind {
+                Some(kind) => generation.groups.row(state, viewer, Group { kind, key: it.id })?,
+                None => rows::song(state, state.item_for(viewer, ItemId(it.id as u32)).ok()?),
+            };
+            let entry = if playlist.is_some() { it.key } else { 0 };
+            Some(BrowseEntry { row: Some(row), entry, added_by: String::new(), plays: it.plays })
+        });
+        let mut entries: Vec<BrowseEntry> = entries.collect();
+        if let Some(playlist) = playlist {
+            add_contributors(state, playlist, &mut entries);
+        }
+        BrowsePage { entries, total: sorted.rows.len() as u32, initials: sorted.initials.clone() }
+    }
+
+    /// The songs of a room's list as they are listed; `None` if it is neither sorted nor filtered.
+    pub fn songs(&self, state: &Shard, viewer: &Viewer, list: &List) -> Option<Vec<Slot>> {
+        let query = Query::of_plan(&list.plan).ok()??;
+        let sorted = self.sorted(state, viewer, &list.by, &query, true);
+        let slots = sorted.rows.iter().map(|it| Slot::new(it.key, ItemId(it.id as u32)));
+        let is_library = query.contents.within == Selection::Library;
+        Some(slots.filter(|slot| !is_library || !state.library().is_spoken(slot.item)).collect())
+    }
+
+    /// Plays are counted for the first page. Later pages continue that list, even if a song has been played since.
+    fn sorted(
+        &self,
+        state: &Shard,
+        viewer: &Viewer,
+        person: &Author,
+        query: &Query,
+        is_first_page: bool,
+    ) -> Arc<Sorted> {
+        let generation = self.generation(state.library());
+        let is_playlist = matches!(query.contents.within, Selection::Playlist(_));
+        let audience = |is_personal: bool| -> Audience {
+            let own = is_personal.then(|| (User::of(person), state.playlists().revision()));
+            (viewer.scope().clone(), own)
+        };
+        let key = (query.clone(), audience(is_playlist || query.is_personal()));
+        let recounts = is_first_page && query.is_personal();
+        if let Some(sorted) = generation.sorted.find(&key).filter(|_| !recounts) {
+            return sorted;
+        }
+        let contents = (query.contents, audience(is_playlist));
+        let visible = generation.visible.find(&contents);
+        let visible =
+            visible.unwrap_or_else(|| Arc::new(Visible::new(state, viewer, query.contents)));
+        let is_plain = query.order == Order::Position
+            && !query.is_reversed
+            && query.filter == Filter::default();
+        let sorted = Arc::new(if is_plain {
+            let rows = visible.slots.iter().copied().map(Listed::from).collect();
+            Sorted { rows, initials: Vec::new() }
+        } else {
+            let table = generation.table.get_or_init(|| self.updated_table(state.library()));
+            Sorter::new(table, query, Personal::new(state, person, query)).sort(&visible)
+        });
+        if visible.slots.len() >= CACHED_SONGS_MIN {
+            generation.visible.put(contents, visible);
+            generation.sorted.put(key, sorted.clone());
+        }
+        sorted
+    }
+
+    fn updated_table(&self, library: &Library) -> Arc<Table> {
+        let last: Arc<Table> = lock(&self.last_table).clone();
+        let table = Arc::new(last.updated(library));
+        *lock(&self.last_table) = table.clone();
+        table
+    }
+
+    fn generation(&self, library: &Library) -> Arc<Generation> {
+        let (known, last): (Library, Arc<Generation>) = lock(&self.current).clone();
+        if known.revision() == library.revision() {
+            return last;
+        }
+        // Which encoding of a song is listed depends on the sources that are online.
+        let online = |library: &Library| Vec::from_iter(library.sources().map(|it| it.1.is_online));
+        let has_changed = online(library) != online(&known)
+            || library.changed_since(&known).any(|(old, new)| changes_lists(old, new));
+        let next = if has_changed { Arc::default() } else { last.clone() };
+        let mut current = lock(&self.current);
+        if current.0.revision() != library.revision() {
+            *current = (library.clone(), next);
+        }
+        current.1.clone()
+    }
+}
+
+fn add_contributors(state: &Shard, playlist: &Playlist, page: &mut [BrowseEntry]) {
+    let mut shown = BTreeMap::from_iter(page.iter_mut().map(|it| (it.entry, it)));
+    for entry in playlist.entries.iter() {
+        if let Some(row) = shown.get_mut(&entry.id) {
+            let name = playlist.added_by(entry).map_or(FORGOTTEN_NAME, |user| state.name_of(user));
+            row.added_by = name.to_owned();
+        }
+    }
+}
+
+/// The value that was used last comes first.
+struct Cache<K, V>(Mutex<VecDeque<(K, Arc<V>)>>);
+
+impl<K, V> Default for Cache<K, V> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<K: PartialEq, V> Cache<K, V> {
+    fn find(&self, key: &K) -> Option<Arc<V>> {
+        let mut all = lock(&self.0);
+        let at = all.iter().position(|it| it.0 == *key)?;
+        let (key, value) = all.remove(at)?;
+        all.push_front((key, value.clone()));
+        Some(value)
+    }
+
+    fn put(&self, key: K, value: Arc<V>) {
+        let mut all = lock(&self.0);
+        all.retain(|it| it.0 != key);
+        all.push_front((key, value));
+        all.truncate(CACHED_LISTS_MAX);
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,210 @@
+//! Which list is asked for, and in which order.
+
+use std::ops::RangeInclusive;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::library::{Group, GroupKind, Selection};
+use jam_proto::playlists::STARS_MAX;
+use jam_proto::wire::log::v1::ListPlan;
+use jam_proto::wire::v1::{Arrangement, ListRequest};
+use jam_search::fold;
+
+const WORDS_MAX: usize = 16;
+const WORDS_BYTES_MAX: usize = 200;
+/// Those of `Catalog.List`, which nodes of feature level 12 can play too.
+const BASIC_ORDERS: [&str; 5] = ["", "name", "added", "year", "random"];
+
+#[derive(Clone, PartialEq)]
+pub struct Query {
+    pub(super) contents: Contents,
+    pub(super) order: Order,
+    pub(super) is_reversed: bool,
+    pub(super) filter: Filter,
+}
+
+/// What a list has before it is filtered.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct Contents {
+    /// `None`: songs.
+    pub kind: Option<GroupKind>,
+    pub within: Selection,
+    /// Only album artists or an artist's own albums, or only the others.
+    pub is_main: Option<bool>,
+    /// Whether the songs have to be in the order of their selection.
+    pub is_ordered: bool,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Order {
+    /// That of the album or the playlist.
+    Position,
+    Name,
+    Artist,
+    Album,
+    Added,
+    Year,
+    Length,
+    Songs,
+    Plays,
+    Played,
+    Rating,
+    Random(u32),
+}
+
+#[derive(Clone, Default, PartialEq)]
+pub(super) struct Filter {
+    /// Folded.
+    pub words: Vec<String>,
+    pub is_liked: bool,
+    pub rating_min: u32,
+    pub years: Option<RangeInclusive<u32>>,
+    pub genre: Option<Group>,
+}
+
+impl Query {
+    pub fn parse(
+        kind: &str,
+        within: &str,
+        role: &str,
+        how: &Arrangement,
+    ) -> Result<Self, ApiError> {
+        let (is_songs, kind) = (kind == "song", GroupKind::parse(kind));
+        if kind.is_none() && !is_songs {
+            return invalid("the type must be song, album, artist or genre");
+        }
+        let within = match Selection::parse(within) {
+            None if within.is_empty() => Selection::Library,
+            Some(it @ (Selection::Library | Selection::Group(_))) => it,
+            Some(it @ Selection::Playlist(_)) if is_songs => it,
+            _ => {
+                return invalid(
+                    "a list can be within an album, an artist or a genre, and a list of songs also within a playlist",
+                );
+            }
+        };
+        let order = match how.order.as_str() {
+            "" if is_songs && within != Selection::Library => Order::Position,
+            name => Order::parse(name, how.seed)?,
+        };
+        let has_roles = kind == Some(GroupKind::Artist)
+            || kind == Some(GroupKind::Album)
+                && matches!(within, Selection::Group(Group { kind: GroupKind::Artist, .. }));
+        let is_main = match role {
+            "" => None,
+            "main" | "guest" if has_roles => Some(role == "main"),
+            _ => {
+                return invalid(
+                    "the role must be main or guest, in a list of artists or of one artist's albums",
+                );
+            }
+        };
+        let contents = Contents { kind, within, is_main, is_ordered: order == Order::Position };
+        Ok(Self { contents, order, is_reversed: how.reverse, filter: Filter::parse(how)? })
+    }
+
+    pub fn of_request(request: &ListRequest) -> Result<Self, ApiError> {
+        if Group::parse(&request.within).is_none() && !request.within.is_empty() {
+            return invalid("`within` must be the id of an album, an artist or a genre");
+        }
+        if !BASIC_ORDERS.contains(&request.order.as_str()) {
+            return invalid("the order must be name, added, year or random");
+        }
+        let how = Arrangement {
+            order: request.order.clone(),
+            seed: request.seed,
+            ..Arrangement::default()
+        };
+        Self::parse(&request.r#type, &request.within, &request.role, &how)
+    }
+
+    /// The songs of a room's list; `None` if it is neither sorted nor filtered.
+    pub fn of_plan(plan: &ListPlan) -> Result<Option<Self>, ApiError> {
+        if let Some(how) = &plan.arrangement {
+            let query = Self::parse("song", &plan.selection, "", how)?;
+            if query.order.is_personal() {
+                return invalid(
+                    "an order by plays or rating changes while it plays; name its songs in `ids`",
+                );
+            }
+            return Ok(Some(query));
+        }
+        if plan.sort.is_empty() {
+            return Ok(None);
+        }
+        let is_library = Selection::parse(&plan.selection) == Some(Selection::Library);
+        let request = ListRequest {
+            r#type: "song".to_owned(),
+            within: if is_library { String::new() } else { plan.selection.clone() },
+            order: plan.sort.clone(),
+            seed: plan.sort_seed,
+            ..ListRequest::default()
+        };
+        let message = "`order` takes name, added, year or random, for the library, an album, an artist or a genre";
+        Self::of_request(&request).map(Some).or_else(|_| invalid(message))
+    }
+
+    /// Whether two people who see the same songs may get different lists.
+    pub(super) fn is_personal(&self) -> bool {
+        self.order.is_personal() || self.filter.is_liked || self.filter.rating_min > 0
+    }
+}
+
+impl Order {
+    fn parse(name: &str, seed: u32) -> Result<Self, ApiError> {
+        Ok(match name {
+            "" | "name" => Self::Name,
+            "artist" => Self::Artist,
+            "album" => Self::Album,
+            "added" => Self::Added,
+            "year" => Self::Year,
+            "length" => Self::Length,
+            "songs" => Self::Songs,
+            "plays" => Self::Plays,
+            "played" => Self::Played,
+            "rating" => Self::Rating,
+            "random" => Self::Random(seed),
+            _ => {
+                return invalid(
+                    "the order must be name, artist, album, added, year, length, songs, plays, played, rating or random",
+                );
+            }
+        })
+    }
+
+    pub fn is_personal(self) -> bool {
+        matches!(self, Self::Plays | Self::Played | Self::Rating)
+    }
+}
+
+impl Filter {
+    fn parse(how: &Arrangement) -> Result<Self, ApiError> {
+        let words = (how.words.len() <= WORDS_BYTES_MAX)
+            .then(|| Vec::from_iter(fold(&how.words).split_whitespace().map(str::to_owned)));
+        let Some(words) = words.filter(|words| words.len() <= WORDS_MAX) else {
+            return invalid(&format!(
+                "a filter may have {WORDS_MAX} words and {WORDS_BYTES_MAX} bytes; use fewer words"
+            ));
+        };
+        if how.rating_min > STARS_MAX {
+            return invalid("`rating_min` must be 0 to 5");
+        }
+        let genre = Group::parse(&how.genre).filter(|group| group.kind == GroupKind::Genre);
+        if genre.is_none() && !how.genre.is_empty() {
+            return invalid("`genre` must be the id of a genre");
+        }
+        let years = match (how.year_min, how.year_max) {
+            (0, 0) => None,
+            (min, 0) => Some(min..=u32::MAX),
+            (min, max) if min <= max => Some(min.max(1)..=max),
+            _ => return invalid("the first year must not be after the last"),
+        };
+        Ok(Self { words, is_liked: how.liked, rating_min: how.rating_min, years, genre })
+    }
+}
+
+fn invalid<T>(message: &str) -> Result<T, ApiError> {
+    Err(ApiError::Invalid(message.to_owned()))
+}
+
+#[cfg(test)]
+mod tests;

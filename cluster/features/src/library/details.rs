@@ -1,0 +1,186 @@
+//! Turns a song's tags and path into its catalog entry. What depends on other files is left to [`albums`].
+
+pub(super) mod album_credit;
+pub mod albums;
+pub mod credits;
+pub(crate) mod paths;
+pub(super) mod replay_gain;
+pub(crate) mod spoken;
+
+use std::path::Path;
+use std::sync::Arc;
+
+use jam_files::{layout, names};
+use jam_media::{Header, Limits, MoreDetails};
+use jam_proto::convert::cut_tag;
+use jam_proto::limits::SONG_SECS_MAX;
+use jam_proto::wire::log::v1::{Grouping, ItemDetails};
+use jam_proto::wire::v1::Track;
+use jam_search::fold;
+use jam_world::{Cursor, File, system};
+
+pub(super) const LIMITS: Limits = Limits { secs_max: SONG_SECS_MAX };
+
+/// The entry of an upload whose path is unknown. Blocks.
+pub(crate) fn of_upload(file: Arc<dyn File>, track: &Track, folder: &str) -> ItemDetails {
+    of_upload_at(file, track, folder, "")
+}
+
+/// `folder` is where its file was on the uploader's machine, and `path` the end of its path there. Blocks.
+pub fn of_upload_at(file: Arc<dyn File>, track: &Track, folder: &str, path: &str) -> ItemDetails {
+    let source = || jam_media::source(Cursor::new(file.clone()), track.bytes);
+    let (mut header, more) = jam_media::read_header_and_more(source(), LIMITS).unwrap_or_default();
+    let tags = &mut header.details;
+    for (tag, known) in [
+        (&mut tags.artist, &track.artist),
+        (&mut tags.album, &track.album),
+        (&mut tags.album_artist, &track.album_artist),
+    ] {
+        if tag.is_empty() {
+            tag.clone_from(known);
+        }
+    }
+    // An untagged track is titled with the name of its file.
+    let name = if tags.title.is_empty() { format!("{}.song", track.title) } else { String::new() };
+    let tagged = ItemDetails {
+        length_ms: (track.frames * 1000 / u64::from(track.sample_rate.max(1))) as u32,
+        has_cover: track.derived.iter().any(|made| made.name == "cover"),
+        codec: track.codec.clone(),
+        ..of_tags(header, more)
+    };
+    let (folder, path) = (Path::new(folder), if path.is_empty() { name.as_str() } else { path });
+    let mut details = completed(tagged, folder, Path::new(path));
+    let location = Some(paths::locate(&details, folder));
+    details.grouping = details.grouping.map(|own| Grouping { location, ..own });
+    spoken::with_chapters(details, || Some(source()))
+}
+
+/// The entry of a server's song at `path`, without its `file`.
+pub(super) fn of_header(mut header: Header, path: &Path) -> ItemDetails {
+    // Servers make up the tags that a file lacks.
+    let tags = &mut header.details;
+    let is_unknown =
+        |tag: &str, kind| tag.is_empty() || fold(tag).strip_prefix("unknown ") == Some(kind);
+    if is_unknown(&tags.artist, "artist") && is_unknown(&tags.album, "album") {
+        (tags.artist, tags.artists, tags.album, tags.album_artist, tags.album_artists) =
+            Default::default();
+        if path.ends_with(&tags.title) || path.with_extension("").ends_with(&tags.title) {
+            tags.title.clear();
+        }
+    }
+    completed(of_tags(header, MoreDetails::default()), path.parent().unwrap_or(path), path)
+}
+
+/// Completes the tags of a song that has a `file` in the source of this name.
+pub(super) fn in_source(tagged: ItemDetails, source: &str) -> ItemDetails {
+    let path = path_of(&tagged).to_owned();
+    let whole = Path::new(source).join(&path);
+    completed(tagged, whole.parent().unwrap_or(&whole), &path)
+}
+
+/// An entry from below feature level 12 as it is made now, as far as that is possible without its file.
+pub(super) fn upgraded(mut old: ItemDetails, source: &str) -> ItemDetails {
+    let name = names::display(path_of(&old).file_name().unwrap_or_default());
+    if old.file.is_some()
+        && old.artist.is_empty()
+        && old.title == jam_media::title_from_file_name(&name)
+    {
+        old.title.clear();
+    }
+    let (key, spoken) = (old.album_key, old.spoken.take());
+    let mut new = in_source(old, source);
+    new.spoken = spoken.or(new.spoken);
+    if key != 0 {
+        set_album_key(&mut new, key);
+    }
+    new
+}
+
+/// Overrides the album that a song's tags and folder imply.
+pub(super) fn set_album_key(song: &mut ItemDetails, album_key: u64) {
+    song.album_key = album_key;
+    song.grouping = song.grouping.map(|own| Grouping { album_key, ..own });
+}
+
+/// Within its source; empty for an upload.
+pub(super) fn path_of(song: &ItemDetails) -> &Path {
+    Path::new(system::os_str(song.file.as_ref().map_or(&[][..], |file| &file.path[..])))
+}
+
+/// What a header says, and no more.
+pub(super) fn of_tags(header: Header, more: MoreDetails) -> ItemDetails {
+    let mut tags = header.details;
+    if tags.compilation && tags.album_artist.is_empty() {
+        tags.album_artist = "Various Artists".to_owned();
+    }
+    ItemDetails {
+        artists: credits::artists(tags.artists, &tags.artist),
+        album_artists: credits::artists(tags.album_artists, &tags.album_artist),
+        genres: credits::genres(tags.genres.iter().map(String::as_str)),
+        title: cut_tag(tags.title),
+        artist: cut_tag(tags.artist),
+        album: cut_tag(tags.album),
+        album_artist: cut_tag(tags.album_artist),
+        disc: tags.disc,
+        number: tags.number,
+        date: cut_tag(tags.date),
+        length_ms: header.length_ms,
+        has_cover: header.has_cover,
+        compilation: tags.compilation,
+        sort_title: cut_tag(tags.sort_title),
+        sort_album: cut_tag(tags.sort_album),
+        isrc: cut_tag(tags.isrc),
+        label: cut_tag(tags.label),
+        explicit: tags.explicit,
+        recording_mbid: cut_tag(tags.recording_mbid),
+        release_mbid: cut_tag(tags.release_mbid),
+        release_track_mbid: cut_tag(tags.release_track_mbid),
+        codec: header.codec,
+        replay_gain: replay_gain::parse(&more.replay_gain),
+        composer: cut_tag(more.composer),
+        ..ItemDetails::default()
+    }
+}
+
+/// `folder` tells albums apart, and `path` may name the song.
+fn completed(mut song: ItemDetails, folder: &Path, path: &Path) -> ItemDetails {
+    // Rippers often tag every disc as the first.
+    if song.disc <= 1 {
+        song.disc = paths::disc_of(folder).unwrap_or(song.disc);
+    }
+    if let Some((title, disc)) = layout::split_disc(&song.album).filter(|it| !it.0.is_empty()) {
+        (song.album, song.disc) = (title.to_owned(), song.disc.max(disc));
+    }
+    credits::split(&mut song);
+    // Such a file is a whole book, whatever its folder is called.
+    let name = path.file_name().filter(|_| spoken::is_book_file(path));
+    let had_artist = !song.artist.is_empty();
+    paths::fill(&mut song, name.map_or(path, Path::new));
+    if !had_artist {
+        credits::split(&mut song);
+    }
+    song.album_key = paths::album_key(&song, folder);
+    // In a stored entry, album artists without this text are those that regrouping has added.
+    if song.album_artist.is_empty() {
+        let listed = Vec::from_iter(song.album_artists.iter().map(|it| it.name.as_str()));
+        song.album_artist = cut_tag(listed.join("; "));
+    }
+    let mut song = spoken::classify(song, path);
+    song.grouping = Some(Grouping {
+        title_key: if song.album_key == 0 { 0 } else { hash(&[fold(&song.album).as_bytes()]) },
+        album_key: song.album_key,
+        disc: song.disc,
+        location: None,
+    });
+    song
+}
+
+/// Never 0. The log stores these, so the function must not change.
+pub(super) fn hash(parts: &[&[u8]]) -> u64 {
+    let mut hasher = blake3::Hasher::new();
+    for part in parts {
+        hasher.update(&(part.len() as u32).to_le_bytes()).update(part);
+    }
+    let hash = hasher.finalize();
+    u64::from_le_bytes(std::array::from_fn(|at| hash.as_bytes()[at])).max(1)
+}

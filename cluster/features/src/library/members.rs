@@ -1,0 +1,134 @@
+//! The songs of the lists that rooms play. Long lists are kept until the library changes, since sorting one reads all its tags.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use jam_proto::ids::RoomCode;
+use jam_proto::library::{Library, Viewer};
+use jam_proto::order::{List, Slot};
+use jam_proto::playlists::User;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::ListPlan;
+
+use super::catalog::{Lists, changes_lists};
+use super::rows::playlist_of;
+
+/// Each takes 8 bytes a song.
+const CACHED_LISTS_MAX: usize = 32;
+/// A shorter list is read each time, and evicts no other.
+const CACHED_SONGS_MIN: usize = 200;
+
+/// Except for [`Self::generation`], its methods may look at every item: call them off the threads that serve clients.
+#[derive(Default)]
+pub struct Members {
+    cache: Mutex<Cache>,
+    lists: Arc<Lists>,
+}
+
+#[derive(Default)]
+struct Cache {
+    library: Library,
+    generation: u64,
+    /// The list that was used last comes first.
+    lists: VecDeque<(Key, Songs)>,
+}
+
+#[derive(PartialEq)]
+struct Key {
+    plan: ListPlan,
+    viewer: Viewer,
+    /// Whose likes and ratings it is filtered by.
+    user: Option<User>,
+    playlist_revision: u64,
+}
+
+#[derive(Clone)]
+struct Songs {
+    slots: Arc<[Slot]>,
+    is_ordered: bool,
+}
+
+impl Members {
+    pub fn new(lists: Arc<Lists>) -> Self {
+        Self { cache: Mutex::default(), lists }
+    }
+
+    /// A room's list with all of its songs that can be played.
+    pub fn whole(&self, state: &Shard, room: &RoomCode, list: &List) -> List {
+        state.whole_list(list, &self.of(state, room, list, list.seed == 0), false)
+    }
+
+    /// All songs of a room's list, in list order if `is_ordered`.
+    pub fn of(&self, state: &Shard, room: &RoomCode, list: &List, is_ordered: bool) -> Arc<[Slot]> {
+        let viewer = state.list_viewer(room, list);
+        if list.is_stopped {
+            return state.list_members(&viewer, list, is_ordered).into();
+        }
+        let playlist_revision = playlist_revision(state, room, list);
+        let key = Key {
+            plan: ListPlan { title: String::new(), ..list.plan.clone() },
+            viewer,
+            user: filtering_user(list),
+            playlist_revision,
+        };
+        let mut cache = self.follow(state.library());
+        let (generation, cached) = (cache.generation, cache.lists.iter().find(|it| it.0 == key));
+        if let Some(songs) = cached.map(|it| it.1.clone()).filter(|it| it.is_ordered >= is_ordered)
+        {
+            return cache.put(key, songs);
+        }
+        drop(cache);
+        // A shuffle needs no order, but it does need the filters.
+        let is_ordered = is_ordered || list.plan.arrangement.is_some();
+        let sorted = is_ordered.then(|| self.lists.songs(state, &key.viewer, list)).flatten();
+        let slots = sorted.unwrap_or_else(|| state.list_members(&key.viewer, list, is_ordered));
+        let (songs, mut cache) = (Songs { slots: slots.into(), is_ordered }, self.lock());
+        if cache.generation == generation && songs.slots.len() >= CACHED_SONGS_MIN {
+            return cache.put(key, songs);
+        }
+        songs.slots
+    }
+
+    /// Changes whenever the songs of some list may have, except by the edit of a playlist.
+    pub fn generation(&self, library: &Library) -> u64 {
+        self.follow(library).generation
+    }
+
+    fn follow(&self, library: &Library) -> MutexGuard<'_, Cache> {
+        let mut cache = self.lock();
+        if library.revision() != cache.library.revision() {
+            if !library.sources().eq(cache.library.sources())
+                || library.changed_since(&cache.library).any(|(old, new)| changes_lists(old, new))
+            {
+                cache.generation += 1;
+                cache.lists.clear();
+            }
+            cache.library = library.clone();
+        }
+        cache
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Cache> {
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Cache {
+    fn put(&mut self, key: Key, songs: Songs) -> Arc<[Slot]> {
+        self.lists.retain(|(other, _)| *other != key);
+        self.lists.push_front((key, songs.clone()));
+        self.lists.truncate(CACHED_LISTS_MAX);
+        songs.slots
+    }
+}
+
+/// 0 unless the list is a playlist that its author can still read, or is filtered by their likes or ratings.
+pub(super) fn playlist_revision(state: &Shard, room: &RoomCode, list: &List) -> u64 {
+    let own = filtering_user(list).map_or(0, |user| state.playlists().revision_for(&user));
+    own + playlist_of(state, room, list).map_or(0, |playlist| playlist.revision)
+}
+
+fn filtering_user(list: &List) -> Option<User> {
+    let how = list.plan.arrangement.as_ref()?;
+    (how.liked || how.rating_min > 0).then(|| User::of(&list.by))
+}

@@ -1,0 +1,161 @@
+//! A room's order as one caller sees it.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::author::User;
+use jam_proto::event::{Entry, Repeat};
+use jam_proto::ids::RoomCode;
+use jam_proto::library::{ItemState, Viewer};
+use jam_proto::order::{List, Order, Row, RowId};
+use jam_proto::room::Room;
+use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::Placement;
+use jam_proto::wire::v1::{self as wire, OrderPage, OrderRow, PlayingList};
+
+use super::recent::Rest;
+use super::removed;
+use crate::library::rows;
+
+/// Waiting times need the length of every earlier song, so only so many songs of a list have one.
+const TIMED_MAX: usize = 1_000;
+
+pub(super) struct View {
+    pub state: Shard,
+    pub room: Arc<Room>,
+    pub order: Order,
+    viewer: Viewer,
+    user: User,
+    heard: Option<Entry>,
+    /// The first waiting entry of each row.
+    waiting: BTreeMap<RowId, Entry>,
+}
+
+impl View {
+    pub fn of(
+        state: Shard,
+        code: &RoomCode,
+        viewer: Viewer,
+        user: User,
+        now: SharedTime,
+    ) -> Result<Self, ApiError> {
+        let found = state.room(code).cloned().zip(state.order_at(code, now));
+        let (room, order) = found.ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
+        let mut queue = room.queue_at(now.max(room.last_effective())).into_iter();
+        let heard = queue.next().filter(|_| !order.is_switching());
+        let waiting = queue.rev().filter_map(|it| Some((order.row_of(it.id)?, it))).collect();
+        Ok(Self { state, room, order, viewer, user, heard, waiting })
+    }
+
+    pub fn page(&self, rest: Option<&Rest>, range: Range<usize>) -> OrderPage {
+        let (order, code) = (&self.order, self.room.code());
+        let whole = rest.map(|rest| &rest.whole);
+        let slots = rest.map(|rest| rest.slots.as_slice()).unwrap_or_default();
+        let row_at = |at: usize| match at.checked_sub(order.requests.len()) {
+            None => order.requests.get(at).cloned(),
+            Some(at) if at < slots.len() => whole.map(|whole| whole.row(slots[at])),
+            Some(at) => order.picks.get(at - slots.len()).cloned(),
+        };
+        // In a plain queue, repeat suspends turns.
+        let has_turns =
+            self.state.stored_order(code).is_some() || self.room.repeat() == Repeat::Off;
+        let rounds = if has_turns { order.rounds() } else { BTreeMap::new() };
+        let timed = order.requests.len() + TIMED_MAX;
+        let earlier = (0..range.start).take_while(|_| range.start < timed).map_while(row_at);
+        let mut after_ms: u64 = earlier.filter_map(|row| self.length_ms(&row)).sum();
+        let rows = range.map_while(|at| {
+            let row = row_at(at)?;
+            let length_ms = self.length_ms(&row).filter(|_| at < timed);
+            let shown = OrderRow {
+                after_ms: length_ms.map(|_| after_ms),
+                round: rounds.get(&row.id).map(|round| *round as u32),
+                ..self.row(&row, self.entry_of(&row))
+            };
+            after_ms += length_ms.unwrap_or(0);
+            Some(shown)
+        });
+        let station = self.state.library().radio().room(code).and_then(|it| it.station.as_ref());
+        OrderPage {
+            revision: self.room.revision().0,
+            current: order.current.as_ref().map(|row| self.row(row, self.heard.as_ref())),
+            rows: rows.collect(),
+            requests: order.requests.len() as u32,
+            from_list: slots.len() as u32,
+            picks: order.picks.len() as u32,
+            list: whole.map(|list| describe(list, rows::list_title(&self.state, code, list))),
+            radio: station.map(|station| station.title.clone()).unwrap_or_default(),
+            can_undo_clear: self.state.can_undo_clear(code),
+            can_restore_requests: self.state.owns_requests(),
+            removed: removed::requests_of(&self.state, code, &self.user),
+            requests_closed: self.state.are_requests_closed(code),
+        }
+    }
+
+    pub fn entry_of(&self, row: &Row) -> Option<&Entry> {
+        self.waiting.get(&row.id)
+    }
+
+    /// Everybody in the room sees a queued song. Of the others, the caller sees what they would in the library.
+    pub fn song(&self, row: &Row, entry: Option<&Entry>) -> wire::Row {
+        let (library, track) = (self.state.library(), entry.map(|entry| entry.track));
+        let of_track = track.into_iter().flat_map(|track| library.items_of(track));
+        let mut items = row.item.and_then(|id| library.item(id)).into_iter().chain(of_track);
+        let seen = items.find(|item| self.state.may_use(&self.viewer, item));
+        let queued = || track.and_then(|id| Some(rows::track(id, self.state.track(&id)?)));
+        let mut song =
+            seen.map(|it| rows::song(&self.state, it)).or_else(queued).unwrap_or_else(|| {
+                wire::Row { length_ms: self.length_ms(row).unwrap_or(0), ..wire::Row::default() }
+            });
+        if let Some(entry) = entry {
+            (song.title, song.artist) = (entry.title.clone(), entry.artist.clone());
+        }
+        song
+    }
+
+    fn row(&self, row: &Row, entry: Option<&Entry>) -> OrderRow {
+        let section = match row.id.key() {
+            Some(_) => "list",
+            None if row.placement == Placement::Pick => "pick",
+            None => "request",
+        };
+        let group = self.order.groups.iter().find(|group| group.id == row.group);
+        OrderRow {
+            row: row.id.to_string(),
+            section: section.to_owned(),
+            entry: entry.map_or(0, |entry| entry.id.0),
+            song: Some(self.song(row, entry)),
+            by: row.by.to_string(),
+            own: section == "request" && User::of(&row.by) == self.user,
+            upvotes: row.upvotes.len() as u32,
+            upvoted: row.upvotes.iter().any(|voter| User::of(voter) == self.user),
+            group: row.group,
+            group_title: group.map(|group| group.title.clone()).unwrap_or_default(),
+            note: entry.and_then(|entry| self.room.note(entry.id)).unwrap_or_default().to_owned(),
+            after_ms: None,
+            round: None,
+        }
+    }
+
+    /// `None`: it is passed over for now.
+    fn length_ms(&self, row: &Row) -> Option<u64> {
+        if let Some(entry) = self.entry_of(row) {
+            return Some(entry.length().as_nanos() as u64 / 1_000_000);
+        }
+        let item = self.state.library().item(row.item?)?;
+        ItemState::is_playable(self.state.state_of(item)).then(|| item.details().length_ms.into())
+    }
+}
+
+fn describe(list: &List, title: String) -> PlayingList {
+    PlayingList {
+        id: rows::shown_id(&list.plan.selection),
+        title,
+        by: list.by.to_string(),
+        shuffle: list.seed != 0,
+        seed: list.seed,
+        unavailable: list.unavailable,
+    }
+}

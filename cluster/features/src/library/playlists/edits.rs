@@ -1,0 +1,159 @@
+//! Requests as changes for the log.
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::command::Rejection;
+use jam_proto::library::{PlaylistId, Selection};
+use jam_proto::playlists::{BATCH_MAX, LIKES, User};
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1 as log;
+use jam_proto::wire::v1 as wire;
+use log::playlist_change::Kind;
+
+use super::reader::{Reader, not_an_id, playlist_id};
+use super::room_songs;
+
+/// The playlist, and what to do with it.
+pub(super) type ForLog = Result<(PlaylistId, Kind), ApiError>;
+
+/// A request that changes something.
+pub(super) trait Change: Send + 'static {
+    /// Its `user` and its `request`.
+    fn sender(&self) -> (&str, &str);
+    fn for_log(self: Box<Self>, reader: &Reader, now: SharedTime) -> ForLog;
+}
+
+impl Change for wire::CreatePlaylistRequest {
+    fn sender(&self) -> (&str, &str) {
+        (&self.user, &self.request)
+    }
+
+    fn for_log(self: Box<Self>, reader: &Reader, now: SharedTime) -> ForLog {
+        let songs = match (self.room.is_empty(), self.ids.is_empty()) {
+            (true, _) if !self.evening => songs(reader, &self.ids)?,
+            (false, true) => room_songs::of(reader, &self.room, self.evening, now)?,
+            _ => {
+                return Err(ApiError::Invalid(
+                    "give either ids or a room; an evening needs a room".to_owned(),
+                ));
+            }
+        };
+        let settings = log::PlaylistSettings {
+            name: Some(self.name.trim().to_owned()),
+            description: Some(self.description.replace("\r\n", "\n")),
+            visibility: Some(self.visibility).filter(|it| !it.is_empty()),
+            ..Default::default()
+        };
+        let create = log::CreatePlaylist { settings: Some(settings), songs: Some(songs) };
+        Ok((PlaylistId(rand::random()), Kind::Create(create)))
+    }
+}
+
+impl Change for wire::ChangePlaylistRequest {
+    fn sender(&self) -> (&str, &str) {
+        (&self.user, &self.request)
+    }
+
+    fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
+        let list = reader.playlist(&self.playlist)?;
+        // An editor without a login can be removed by name, also if an account has taken that name since.
+        let person = |text: &String| {
+            let is_meant =
+                |user: &&User| reader.state.name_of(user) == text || user.to_string() == *text;
+            let editor = list.editors.iter().find(is_meant).cloned();
+            editor.map_or_else(|| reader.person(text), Ok).map(|user| user.to_string())
+        };
+        let settings = log::PlaylistSettings {
+            name: self.name.map(|name| name.trim().to_owned()),
+            description: self.description.map(|text| text.replace("\r\n", "\n")),
+            visibility: self.visibility,
+            add_editors: self
+                .add_editors
+                .iter()
+                .map(|it| reader.person(it).map(|it| it.to_string()))
+                .collect::<Result<_, _>>()?,
+            remove_editors: self.remove_editors.iter().map(person).collect::<Result<_, _>>()?,
+        };
+        Ok((playlist_id(&self.playlist)?, Kind::Configure(settings)))
+    }
+}
+
+impl Change for wire::DeletePlaylistRequest {
+    fn sender(&self) -> (&str, &str) {
+        (&self.user, &self.request)
+    }
+
+    fn for_log(self: Box<Self>, _: &Reader, _: SharedTime) -> ForLog {
+        Ok((playlist_id(&self.playlist)?, Kind::Delete(log::DeletePlaylist {})))
+    }
+}
+
+impl Change for wire::AddToPlaylistRequest {
+    fn sender(&self) -> (&str, &str) {
+        (&self.user, &self.request)
+    }
+
+    fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
+        let add = log::AddEntries { songs: Some(songs(reader, &self.ids)?), before: self.before };
+        Ok((playlist_id(&self.playlist)?, Kind::Add(add)))
+    }
+}
+
+impl Change for wire::RemoveFromPlaylistRequest {
+    fn sender(&self) -> (&str, &str) {
+        (&self.user, &self.request)
+    }
+
+    fn for_log(self: Box<Self>, _: &Reader, _: SharedTime) -> ForLog {
+        Ok((
+            playlist_id(&self.playlist)?,
+            Kind::Remove(log::RemoveEntries { entries: self.entries }),
+        ))
+    }
+}
+
+impl Change for wire::MoveInPlaylistRequest {
+    fn sender(&self) -> (&str, &str) {
+        (&self.user, &self.request)
+    }
+
+    fn for_log(self: Box<Self>, _: &Reader, _: SharedTime) -> ForLog {
+        Ok((
+            playlist_id(&self.playlist)?,
+            Kind::Move(log::MoveEntries { entries: self.entries, before: self.before }),
+        ))
+    }
+}
+
+/// The songs that ids stand for, in order.
+pub(super) fn songs(reader: &Reader, ids: &[String]) -> Result<log::SongList, ApiError> {
+    let mut songs = log::SongList::default();
+    for id in ids {
+        match Selection::parse(id) {
+            None if id != LIKES => {
+                return Err(not_an_id(id, "a song, an album, an artist or a playlist"));
+            }
+            None | Some(Selection::Playlist(_)) => {
+                let list = reader.playlist(id)?;
+                songs.items.extend(
+                    list.entries.iter().filter_map(|it| reader.usable(it.item)).map(|it| it.id.0),
+                );
+            }
+            Some(Selection::Song(item)) if item.0 != 0 => songs.items.push(item.0),
+            Some(Selection::Track(track)) => {
+                songs.items.push(0);
+                songs.tracks.push(track.to_wire());
+            }
+            Some(many) => {
+                let members = reader.state.members(&reader.viewer, many, true);
+                if members.is_empty() {
+                    return Err(Rejection::item_unknown(&many).into());
+                }
+                songs.items.extend(members.iter().map(|member| member.item.id.0));
+            }
+        }
+        if songs.items.len() > BATCH_MAX {
+            return Err(Rejection::batch_too_large().into());
+        }
+    }
+    Ok(songs)
+}

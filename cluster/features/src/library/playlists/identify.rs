@@ -1,0 +1,78 @@
+//! Finds the songs of an imported list. A wrong song is worse than a reported gap, so unlike search this allows no typos.
+
+mod clues;
+mod index;
+mod names;
+
+use std::collections::BTreeSet;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::library::{ItemId, Selection};
+use jam_proto::wire::v1::{IdentifyReply, IdentifyRequest, ListedSong};
+
+use self::clues::{Clues, Fit};
+pub(crate) use self::index::KeyIndex;
+use super::reader::{Reader, expect_one_page};
+
+/// A file name that more items share, such as "01", counts only together with its folder.
+const NAMESAKES_MAX: usize = 50;
+
+/// The best item for one song so far.
+#[derive(Clone, Copy)]
+struct Best {
+    fit: Fit,
+    item: ItemId,
+    is_tied: bool,
+}
+
+pub(super) fn identify(
+    reader: &Reader,
+    index: &mut KeyIndex,
+    asked: IdentifyRequest,
+) -> Result<IdentifyReply, ApiError> {
+    expect_one_page(asked.songs.len())?;
+    index.follow(reader.state.library());
+    let id = |song: &ListedSong| {
+        exported_track(reader, &song.path)
+            .or_else(|| best_item(reader, index, &Clues::new(song)).map(|id| id.to_string()))
+            .unwrap_or_default()
+    };
+    Ok(IdentifyReply { ids: asked.songs.iter().map(id).collect() })
+}
+
+fn best_item(reader: &Reader, index: &KeyIndex, clues: &Clues) -> Option<ItemId> {
+    let Reader { state, viewer, .. } = reader;
+    let mut candidates: BTreeSet<ItemId> =
+        clues.keys().iter().flat_map(|key| index.items(key)).collect();
+    let namesakes = index.items(&clues.file_key());
+    if namesakes.len() <= NAMESAKES_MAX {
+        candidates.extend(namesakes);
+    }
+    let mut best: Option<Best> = None;
+    let items = candidates.into_iter().filter_map(|id| state.library().item(id));
+    for item in items.filter(|item| state.may_use(viewer, item)) {
+        let Some(fit) = clues.fit(&item.details(), state.state_of(item).is_playable()) else {
+            continue;
+        };
+        let item = best_encoding(reader, item.id);
+        match &mut best {
+            Some(best) if best.fit >= fit => best.is_tied |= best.fit == fit && best.item != item,
+            worse => *worse = Some(Best { fit, item, is_tied: false }),
+        }
+    }
+    best.filter(|best| !best.is_tied || best.fit.names_the_song()).map(|best| best.item)
+}
+
+/// Lists and searches show only that file of a song.
+fn best_encoding(Reader { state, viewer, .. }: &Reader, id: ItemId) -> ItemId {
+    let mut all = state.library().encodings_of(id).filter_map(|id| state.library().item(id));
+    all.find(|it| viewer.sees(it) && state.is_best_encoding(viewer, it)).map_or(id, |it| it.id)
+}
+
+/// Jam's own exports name an upload by its address on a node.
+fn exported_track(reader: &Reader, location: &str) -> Option<String> {
+    let id = format!("track-{}", location.rsplit_once("/audio/")?.1);
+    let Selection::Track(track) = Selection::parse(&id)? else { return None };
+    let may_hear = reader.user.id().is_none_or(|person| reader.state.may_hear(person, &track));
+    (may_hear && reader.state.track(&track).is_some()).then_some(id)
+}

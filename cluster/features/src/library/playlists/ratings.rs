@@ -1,0 +1,102 @@
+//! Requests of the `Ratings` service.
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::command::Rejection;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::{PlaylistId, Selection};
+use jam_proto::playlists::{Mark, Ratings, Subject};
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::SetRating;
+use jam_proto::wire::log::v1::playlist_change::Kind;
+use jam_proto::wire::v1 as wire;
+
+use super::edits::{Change, ForLog};
+use super::likes;
+use super::reader::{Reader, expect_one_page, not_an_id, page_size};
+use crate::library::encodings;
+
+impl Change for wire::RateRequest {
+    fn sender(&self) -> (&str, &str) {
+        (&self.user, &self.request)
+    }
+
+    fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
+        expect_level(reader, "rate")?;
+        let ratings = reader.state.ratings_of(&reader.user);
+        let id = rated(reader, &ratings, &self.id)?.to_string();
+        Ok((PlaylistId(0), Kind::Rate(SetRating { id, rating: self.rating })))
+    }
+}
+
+impl Change for wire::ImportRatingsRequest {
+    fn sender(&self) -> (&str, &str) {
+        (&self.user, "")
+    }
+
+    fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
+        expect_level(reader, "import")?;
+        let batch = Self { user: String::new(), ..*self };
+        Ok((PlaylistId(rand::random()), Kind::ImportRatings(batch)))
+    }
+}
+
+pub(super) fn list(
+    reader: &Reader,
+    asked: wire::ListRatingsRequest,
+) -> Result<wire::RatingListing, ApiError> {
+    expect_one_page(asked.ids.len())?;
+    let ratings = reader.state.ratings_of(&reader.user);
+    let all: Vec<Subject> = if asked.ids.is_empty() {
+        ratings.subjects().into_iter().collect()
+    } else {
+        let named = asked.ids.iter().filter_map(|id| rated(reader, &ratings, id).ok());
+        named.filter(|it| ratings.rating(*it) != 0 || ratings.imported(*it).is_some()).collect()
+    };
+    let page = all.iter().skip(asked.offset as usize).take(page_size(asked.limit));
+    let rows = page.map(|subject| row(reader, &ratings, *subject)).collect();
+    Ok(wire::RatingListing { rows, total: all.len() as u32 })
+}
+
+fn row(reader: &Reader, ratings: &Ratings, subject: Subject) -> wire::RatedRow {
+    let row = match subject {
+        Subject::Song(id) => Some(reader.song(id)),
+        Subject::Group(group) => Some(likes::row(reader, &Mark::Group(group))),
+        _ => None,
+    };
+    let imported = ratings.imported(subject).map(|it| wire::ImportedRecord {
+        id: subject.to_string(),
+        starred: it.is_starred(),
+        // The like has the date.
+        starred_unix: 0,
+        rating: it.rating,
+        plays: it.plays,
+        played_unix: it.played_unix.into(),
+    });
+    wire::RatedRow { row, rating: ratings.rating(subject), imported }
+}
+
+/// What holds the rating of `id`.
+fn rated(reader: &Reader, ratings: &Ratings, id: &str) -> Result<Subject, ApiError> {
+    Ok(match subject(reader, id)? {
+        Subject::Song(id) => encodings::rated(&reader.state, &reader.viewer, ratings, id),
+        other => other,
+    })
+}
+
+fn subject(reader: &Reader, id: &str) -> Result<Subject, ApiError> {
+    let library = reader.state.library();
+    if let Some(Selection::Track(track)) = Selection::parse(id) {
+        let item = library.items_of(track).find(|item| reader.usable(item.id).is_some());
+        return Ok(Subject::Song(item.ok_or_else(|| Rejection::item_unknown(&"such song"))?.id));
+    }
+    let subject = Subject::parse(id).map(|it| it.current(library));
+    subject.ok_or_else(|| not_an_id(id, "a song, an album or an artist"))
+}
+
+fn expect_level(reader: &Reader, command: &'static str) -> Result<(), ApiError> {
+    let (needed, in_force) = (FeatureLevel::HOUSEHOLD, reader.state.level());
+    if in_force < needed {
+        return Err(ApiError::LevelNeeded { command, needed, in_force });
+    }
+    Ok(())
+}

@@ -1,0 +1,212 @@
+//! Playlists as one caller sees them.
+
+use std::sync::Arc;
+
+use jam_engine::error::api_error::ApiError;
+use jam_people::{Requester, names};
+use jam_proto::command::Rejection;
+use jam_proto::library::{Item, ItemId, ItemState, PlaylistId, Selection, Viewer};
+use jam_proto::people::{Denial, Kind};
+use jam_proto::playlists::{Entry, LIKES, Mark, Playlist, User};
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::{self as wire, Link, Row};
+
+use crate::library::{encodings, rows};
+
+const PAGE_DEFAULT: usize = 50;
+pub(super) const PAGE_MAX: usize = 500;
+
+/// A state and a caller.
+pub(crate) struct Reader {
+    pub state: Shard,
+    pub user: User,
+    pub viewer: Viewer,
+}
+
+impl Reader {
+    /// `name` counts only without a login.
+    pub fn new(state: Shard, who: &Requester, name: &str) -> Self {
+        let user = User::new(who.person(), name);
+        Self { viewer: state.viewer(who.person(), who.operates(&state), None), user, state }
+    }
+
+    /// The playlist with this id, or the caller's likes.
+    pub fn playlist(&self, id: &str) -> Result<Arc<Playlist>, ApiError> {
+        if id == LIKES {
+            let empty = || Arc::new(Playlist::empty_likes(PlaylistId(0), self.user.clone(), 0));
+            return Ok(self.state.playlists().likes_of(&self.user).cloned().unwrap_or_else(empty));
+        }
+        Ok(self.state.playlist_for(&self.user, playlist_id(id)?)?.clone())
+    }
+
+    /// A person by id or by name. Only a caller without a login can name somebody without one, since a typo would let anybody in.
+    pub(super) fn person(&self, text: &str) -> Result<User, ApiError> {
+        let user = User::parse(text)
+            .or_else(|| User::parse(&format!("user-{text}")))
+            .ok_or(Denial::PersonUnknown)?;
+        let User::Unverified(name) = &user else { return Ok(user) };
+        match self.state.people().named(&names::fold(name)) {
+            Some(account) if user != self.user => Ok(User::Person(account.id)),
+            _ if self.user.id().is_none() => Ok(user),
+            _ => Err(Denial::PersonUnknown.into()),
+        }
+    }
+
+    pub(super) fn revision(&self, also: &str) -> Result<u64, ApiError> {
+        let also = if also.is_empty() { 0 } else { self.playlist(also)?.revision };
+        Ok(self.state.playlists().revision_for(&self.user).max(also))
+    }
+
+    pub(super) fn show(
+        &self,
+        asked: wire::ShowPlaylistRequest,
+    ) -> Result<wire::PlaylistPage, ApiError> {
+        let list = self.playlist(&asked.playlist)?;
+        let page = list.entries.starting_at(asked.offset as usize).take(page_size(asked.limit));
+        Ok(wire::PlaylistPage {
+            entries: page.map(|entry| self.entry(&list, entry)).collect(),
+            playlist: Some(self.describe(&list)),
+            total: list.entries.len() as u32,
+        })
+    }
+
+    pub(super) fn list(
+        &self,
+        asked: wire::ListPlaylistsRequest,
+    ) -> Result<wire::PlaylistListing, ApiError> {
+        let mut lists = match asked.public {
+            true => self.state.playlists_listed_for(&self.user),
+            false => self.state.playlists_shown_to(&self.user),
+        };
+        if !asked.owner.is_empty() {
+            let owner = self.person(&asked.owner)?;
+            lists.retain(|list| list.owner == owner);
+        }
+        lists.sort_by_cached_key(|list| (names::fold(&list.name), list.created_unix, list.id));
+        let page = lists.iter().skip(asked.offset as usize).take(page_size(asked.limit));
+        Ok(wire::PlaylistListing {
+            playlists: page.map(|list| self.describe(list)).collect(),
+            total: lists.len() as u32,
+        })
+    }
+
+    pub(super) fn describe(&self, list: &Playlist) -> wire::Playlist {
+        let link =
+            |user: &User| Link { id: user.to_string(), name: self.state.name_of(user).to_owned() };
+        let role = match list.has_member(&self.user) {
+            true if list.owner == self.user => "owner",
+            true => "editor",
+            false => "",
+        };
+        wire::Playlist {
+            row: Some(rows::playlist(&self.state, &self.viewer, list)),
+            description: list.description.clone(),
+            visibility: list.visibility.as_str().to_owned(),
+            owner: Some(link(&list.owner)),
+            editors: list.editors.iter().map(link).collect(),
+            followers: self.state.playlists().followers(Mark::Playlist(list.id)).count() as u32,
+            role: role.to_owned(),
+            followed: self.state.playlists().has_mark(&self.user, &Mark::Playlist(list.id)),
+            revision: list.revision,
+            changed_unix: list.changed_unix,
+        }
+    }
+
+    /// A song of a list. One that the caller can't play keeps its position, marked by its state.
+    pub(super) fn song(&self, id: ItemId) -> Row {
+        let placeholder = |title: &str, state: &str| Row {
+            r#type: "song".to_owned(),
+            id: id.to_string(),
+            title: title.to_owned(),
+            state: state.to_owned(),
+            ..Row::default()
+        };
+        let missing = ItemState::Missing.as_str();
+        match self.state.library().item(id) {
+            Some(item) if self.state.may_use(&self.viewer, item) => rows::song(&self.state, item),
+            Some(item) if self.state.may_use(&self.viewer.unlimited(), item) => {
+                placeholder("Not available in your region", "restricted")
+            }
+            Some(item) if self.saw(item) => Row {
+                state: missing.to_owned(),
+                cover: String::new(),
+                ..rows::song(&self.state, item)
+            },
+            Some(_) => placeholder("Unavailable song", "restricted"),
+            None => placeholder("Deleted song", missing),
+        }
+    }
+
+    /// Whether the caller would see a song, had it not been removed or its source forgotten.
+    fn saw(&self, item: &Item) -> bool {
+        let Some(source) = self.state.library().source_of(item) else { return false };
+        let saw_source = match source.is_forgotten {
+            true => !self.is_guest() && self.viewer.passes(item.source.as_slice()),
+            false => self.viewer.sees_source(item.source),
+        };
+        saw_source && self.viewer.passes(item.restricted_by()) && self.viewer.is_in(&item.regions)
+    }
+
+    pub(super) fn usable(&self, id: ItemId) -> Option<&Arc<Item>> {
+        self.state.library().item(id).filter(|item| self.state.may_use(&self.viewer, item))
+    }
+
+    pub(super) fn likes_song(&self, id: ItemId) -> bool {
+        self.liked_encodings(id).next().is_some()
+    }
+
+    pub(super) fn liked_encodings(&self, id: ItemId) -> impl Iterator<Item = ItemId> {
+        let id = self.state.library().item(id).map_or(id, |item| item.id);
+        encodings::all(&self.state, id)
+            .filter(move |id| self.state.playlists().likes(&self.user, *id))
+    }
+
+    pub(super) fn is_guest(&self) -> bool {
+        self.user
+            .id()
+            .and_then(|id| self.state.people().get(id))
+            .is_some_and(|it| it.kind == Kind::Guest)
+    }
+
+    fn entry(&self, list: &Playlist, entry: &Entry) -> wire::PlaylistEntry {
+        let path = self.usable(entry.item).map(|item| rows::path(&self.state, &self.viewer, item));
+        let added_by = list
+            .added_by(entry)
+            .map_or(jam_proto::author::FORGOTTEN_NAME, |user| self.state.name_of(user));
+        wire::PlaylistEntry {
+            entry: entry.id,
+            song: Some(self.song(entry.item)),
+            added_by: added_by.to_owned(),
+            added_unix: entry.added_unix,
+            liked: self.likes_song(entry.item),
+            path: path.unwrap_or_default(),
+        }
+    }
+}
+
+/// The id of a playlist that can be edited.
+pub(super) fn playlist_id(text: &str) -> Result<PlaylistId, ApiError> {
+    match Selection::parse(text) {
+        Some(Selection::Playlist(id)) => Ok(id),
+        _ if text == LIKES => Err(Rejection::likes_are_fixed().into()),
+        _ => Err(not_an_id(text, "a playlist")),
+    }
+}
+
+pub(super) fn not_an_id(text: &str, what: &str) -> ApiError {
+    let start: String = text.chars().take(80).collect();
+    ApiError::Invalid(format!("{start:?} is not the id of {what}; `jam search WORDS` shows ids"))
+}
+
+pub(super) fn page_size(limit: u32) -> usize {
+    if limit == 0 { PAGE_DEFAULT } else { (limit as usize).min(PAGE_MAX) }
+}
+
+pub(super) fn expect_one_page(count: usize) -> Result<(), ApiError> {
+    if count > PAGE_MAX {
+        return Err(ApiError::Limit(format!(
+            "this request may name {PAGE_MAX} songs; split it into several"
+        )));
+    }
+    Ok(())
+}

@@ -1,0 +1,374 @@
+//! Queues a song, or the first of many. The song is on a majority of the nodes before its entry is proposed.
+
+mod several;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_people::Requester;
+use jam_proto::command::Rejection;
+use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::ids::{EntryId, RoomCode};
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::{GroupKind, Item, ItemId, ItemState, Selection, Viewer, in_play_order};
+use jam_proto::order::RowId;
+use jam_proto::playlists::{LIKES, User};
+use jam_proto::shard::{Answer, Shard};
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::{Caller, CursorPlan, QueueItem};
+use jam_proto::wire::v1::{QueueReply, QueueRequest};
+use tokio::time::Instant;
+
+use super::changes::{Changes, operation, viewer};
+use super::members::Members;
+use super::rows;
+use super::sources::Sources;
+
+/// So many damaged files at the start of a selection are passed over before the request is refused.
+const ATTEMPTS_MAX: usize = 8;
+/// For a deferred song that is named by its hash.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Puts songs of the library into queues. Cheap to clone.
+#[derive(Clone)]
+pub struct Queueing {
+    pub changes: Changes,
+    pub sources: Arc<Sources>,
+    pub members: Arc<Members>,
+}
+
+/// How a selection can begin.
+#[derive(Default)]
+struct Start {
+    /// Each with the song that it needs copied. The first that works is taken.
+    attempts: Vec<(ItemId, Kind)>,
+    /// For a shuffle whose source does not answer.
+    copied: Option<(ItemId, Kind)>,
+    /// It replaces the room's list or radio.
+    is_list: bool,
+    /// What is known of the answer beforehand.
+    reply: QueueReply,
+}
+
+impl Queueing {
+    pub async fn queue(
+        &self,
+        who: &Requester,
+        mut request: QueueRequest,
+    ) -> Result<QueueReply, ApiError> {
+        // This node may itself repeat the proposal.
+        if request.request.is_empty() {
+            request.request = hex::encode(rand::random::<[u8; 16]>());
+        }
+        let caller = self.changes.caller(who, &request.user, &request.request)?;
+        let (code, state) = (RoomCode::parse(&request.room)?, self.changes.current().await?);
+        let (viewer, earlier) = (viewer(&state, who, &request.room)?, state.answer_to(&caller));
+        if request.id == LIKES {
+            let likes = state.playlists().likes_of(&User::new(who.person(), &request.user));
+            request.id =
+                likes.ok_or_else(|| Rejection::item_unknown(&"liked songs"))?.id.to_string();
+        }
+        if let Some(Selection::Track(track)) = Selection::parse(&request.id)
+            && who.person().is_none_or(|person| state.may_hear(person, &track))
+        {
+            self.changes.forwarder.confirm(track, Instant::now() + CONFIRM_TIMEOUT).await?;
+        }
+        let (planner, members, now) =
+            (viewer.clone(), self.members.clone(), self.changes.clock.now());
+        let room = code.clone();
+        let plan = move || {
+            let mut start = Start::of(&state, &members, &planner, &request)?;
+            if start.is_list && earlier.is_none() {
+                start.reply.replaced = playing_from(&state, &room, now).unwrap_or_default();
+            }
+            Ok::<_, ApiError>(start)
+        };
+        let start = self.changes.compute(plan).await?;
+        let mut reply = start.as_ref().map(|start| start.reply.clone()).unwrap_or_default();
+        let (answer, item) = match earlier {
+            Some(answer) => (answer, None),
+            None => self.begin(&caller, start?).await.map(|(answer, item)| (answer, Some(item)))?,
+        };
+        let (state, entry) = (self.changes.group.read(Shard::clone), EntryId(answer.value));
+        describe_rows(&state, &code, entry, &mut reply);
+        let QueueReply { song, frames, sample_rate, .. } =
+            describe(&state, &viewer, &code, entry, item).unwrap_or_default();
+        Ok(QueueReply {
+            entry: entry.0,
+            revision: answer.revision,
+            song,
+            frames,
+            sample_rate,
+            ..reply
+        })
+    }
+
+    async fn begin(&self, caller: &Caller, start: Start) -> Result<(Answer, ItemId), ApiError> {
+        let op = |queue: &Kind| operation(Some(caller.clone()), queue.clone());
+        let mut failure = None;
+        for &(item, ref queue) in &start.attempts {
+            // The trial comes first, so that somebody who may not add songs causes no copy.
+            let tried = self.changes.try_out(self.changes.group.read(Shard::clone), op(queue));
+            let copied = match tried {
+                Err(error) if error.code() == ErrorCode::NotCopied => {
+                    self.sources.copy(item).await.map(drop)
+                }
+                tried => Ok(tried.map(drop)?),
+            };
+            match copied {
+                Ok(()) => return Ok((self.changes.propose(op(queue)).await?, item)),
+                Err(error) => failure = Some(error),
+            }
+            if failure.as_ref().is_some_and(is_temporary) {
+                break;
+            }
+        }
+        match (start.copied, failure) {
+            (Some((item, queue)), _) => Ok((self.changes.commit(op(&queue)).await?, item)),
+            // Whatever became of the copy, nothing was queued.
+            (None, None | Some(ApiError::Unknown)) => Err(ApiError::Unavailable(
+                "the song is still being copied to the nodes; try again".to_owned(),
+            )),
+            (None, Some(error)) => Err(error),
+        }
+    }
+}
+
+/// Whether a copy failed for a reason other than its file.
+pub(super) fn is_temporary(error: &ApiError) -> bool {
+    error.kind() != ErrorKind::Refused
+        || matches!(
+            error.code(),
+            ErrorCode::TooFewCopies
+                | ErrorCode::DiskFull
+                | ErrorCode::Incomplete
+                | ErrorCode::TracksFull
+        )
+}
+
+impl Start {
+    fn of(
+        state: &Shard,
+        members: &Members,
+        viewer: &Viewer,
+        request: &QueueRequest,
+    ) -> Result<Self, ApiError> {
+        let (next, now) = match request.when.as_str() {
+            "" | "end" => (false, false),
+            "next" => (true, false),
+            "now" => (false, true),
+            _ => return Err(ApiError::Invalid("`when` must be end, next or now".to_owned())),
+        };
+        let queue = QueueItem { room: request.room.clone(), next, now, ..QueueItem::default() };
+        let one = |queue| Self { attempts: vec![attempt(queue)], ..Self::default() };
+        let (needed, in_force) = (FeatureLevel::LISTS, state.level());
+        if request.arrangement.is_some() && in_force < FeatureLevel::DAILY {
+            let (command, needed) = ("a sorted or filtered list", FeatureLevel::DAILY);
+            return Err(ApiError::LevelNeeded { command, needed, in_force });
+        }
+        let several = || several::start(state, members, viewer, request, &queue);
+        if !request.ids.is_empty() {
+            let too_low =
+                ApiError::LevelNeeded { command: "a list of chosen songs", needed, in_force };
+            return if in_force < needed { Err(too_low) } else { several() };
+        }
+        match parse_id(&request.id)? {
+            Selection::Track(track) => Ok(one(QueueItem { track: track.to_wire(), ..queue })),
+            Selection::Song(id) => {
+                let item = state.item_for(viewer, id)?;
+                expect_playable(state, item)?;
+                Ok(one(QueueItem { item: item.id.0, ..queue }))
+            }
+            _ if in_force >= needed => several(),
+            selection => Self::of_many(state, viewer, request, selection, &queue),
+        }
+    }
+
+    /// With a cursor, at feature level 11.
+    fn of_many(
+        state: &Shard,
+        viewer: &Viewer,
+        request: &QueueRequest,
+        selection: Selection,
+        queue: &QueueItem,
+    ) -> Result<Self, ApiError> {
+        let members = state.members_to_play(viewer, selection, request.shuffle);
+        let nothing = || no_songs(state, viewer, Some(selection));
+        let wanted = ItemId::parse(&request.first).and_then(|id| state.library().item(id));
+        let first =
+            members.iter().find(|member| wanted.is_some_and(|item| item.id == member.item.id));
+        if first.is_none() && !request.first.is_empty() {
+            return Err(not_in(state, viewer, wanted.map(|it| it.id), Some(selection)).into());
+        }
+        let plan = CursorPlan {
+            selection: selection.to_string(),
+            title: title(state, viewer, selection, members.first().ok_or_else(nothing)?.item),
+            seed: if request.shuffle { seed(&request.request) } else { 0 },
+            first: first.map_or(0, |member| member.key),
+            background: queue.now || selection == Selection::Library,
+        };
+        let members = in_play_order(&plan, members);
+        let with_state = |wanted: fn(ItemState) -> bool| {
+            members.iter().filter(move |it| wanted(state.state_of(it.item)))
+        };
+        let queues = |wanted| {
+            with_state(wanted)
+                .map(|it| QueueItem {
+                    item: it.item.id.0,
+                    member: it.key,
+                    plan: Some(plan.clone()),
+                    ..queue.clone()
+                })
+                .map(attempt)
+        };
+        let attempts: Vec<_> = queues(ItemState::is_playable).take(ATTEMPTS_MAX).collect();
+        if attempts.is_empty() {
+            expect_first_playable(state, members[0].item, members.len())?;
+        }
+        Ok(Self {
+            attempts,
+            copied: queues(|state| state == ItemState::Copied).next().filter(|_| request.shuffle),
+            is_list: plan.background,
+            reply: QueueReply {
+                following: members.len() as u32 - 1,
+                unavailable: with_state(|state| !state.is_playable()).count() as u32,
+                title: plan.title.clone(),
+                ..QueueReply::default()
+            },
+        })
+    }
+}
+
+fn attempt(queue: QueueItem) -> (ItemId, Kind) {
+    (ItemId(queue.item), Kind::QueueItem(queue))
+}
+
+/// `selection` is `None` for songs that the request names.
+fn no_songs(state: &Shard, viewer: &Viewer, selection: Option<Selection>) -> Rejection {
+    let Some(selection) = selection else { return Rejection::item_unknown(&"such songs") };
+    let reason = state.restriction_in(viewer, selection);
+    reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("songs in `{selection}`")))
+}
+
+/// Why a selection can't begin with this song.
+fn not_in(
+    state: &Shard,
+    viewer: &Viewer,
+    song: Option<ItemId>,
+    selection: Option<Selection>,
+) -> Rejection {
+    let within = selection.map(|it| format!(" in `{it}`")).unwrap_or_default();
+    let reason = song.and_then(|id| state.restriction_in(viewer, Selection::Song(id)));
+    reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("such song{within}")))
+}
+
+/// The title of a room's list or radio.
+pub(super) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<String> {
+    match state.library().radio().room(room).and_then(|radio| radio.station.as_ref()) {
+        Some(station) => Some(format!("{} radio", station.title)),
+        None => Some(rows::list_title(state, room, state.order_at(room, now)?.list()?)),
+    }
+}
+
+/// Adds the row of a new entry, and how many of the songs requested with it were accepted.
+fn describe_rows(state: &Shard, room: &RoomCode, entry: EntryId, reply: &mut QueueReply) {
+    let order = state.stored_order(room);
+    let id = order.and_then(|order| order.row_of(entry)).unwrap_or(RowId::Request(entry.0));
+    reply.row = id.to_string();
+    let rows = || order.into_iter().flat_map(|order| order.current.iter().chain(&order.requests));
+    if let Some(first) = rows().find(|row| row.id == id && row.group != 0) {
+        let accepted = rows().filter(|row| row.group == first.group).count() as u32 - 1;
+        (reply.following, reply.left_out) = (accepted, reply.following.saturating_sub(accepted));
+    }
+}
+
+/// An id from a request.
+pub fn parse_id(id: &str) -> Result<Selection, Rejection> {
+    Selection::parse(id).ok_or_else(|| Rejection::item_unknown(&"such id"))
+}
+
+/// A retry shuffles the same way, and so finds the copy that the first attempt began.
+pub(super) fn seed(request: &str) -> u64 {
+    let mut seed = [0; 8];
+    blake3::Hasher::new().update(request.as_bytes()).finalize_xof().fill(&mut seed);
+    u64::from_le_bytes(seed).max(1)
+}
+
+pub(super) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member: &Item) -> String {
+    let group = match selection {
+        Selection::Group(group) => state.library().resolve(group),
+        Selection::Playlist(id) => {
+            return state
+                .playlist_seen_by(viewer, id)
+                .map(|it| it.name.clone())
+                .unwrap_or_default();
+        }
+        Selection::Mix(id) => {
+            let mix = state.library().radio().mix(viewer, id);
+            return mix.map(|mix| mix.title.clone()).unwrap_or_default();
+        }
+        _ => return "All songs".to_owned(),
+    };
+    let details = member.details();
+    let credits = match group.kind {
+        GroupKind::Album => return details.album,
+        GroupKind::Artist => [details.artists, details.album_artists].concat(),
+        GroupKind::Genre => details.genres,
+    };
+    credits
+        .into_iter()
+        .find(|credit| credit.key == group.key)
+        .map_or(details.artist, |credit| credit.name)
+}
+
+pub(super) fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejection> {
+    explain_unplayable(state, item, "this song")
+}
+
+/// For the first of `count` songs of which none is playable.
+fn expect_first_playable(state: &Shard, first: &Item, count: usize) -> Result<(), Rejection> {
+    match count {
+        0 | 1 => expect_playable(state, first),
+        _ => explain_unplayable(state, first, "none of these songs can be played: the first"),
+    }
+}
+
+fn explain_unplayable(state: &Shard, item: &Item, subject: &str) -> Result<(), Rejection> {
+    let why = match state.state_of(item) {
+        ItemState::Copied | ItemState::Indexed => return Ok(()),
+        ItemState::Offline => {
+            "its music folder or server is offline; choose another song, or try again when that is back"
+        }
+        ItemState::Missing => {
+            "its file is missing or damaged; choose another song, or put the file back"
+        }
+    };
+    Err(Rejection::other(
+        ErrorCode::NotCopied,
+        format!("{subject} has no copy on the nodes, and {why}"),
+    ))
+}
+
+/// The song of a new entry, unless that has left the room again.
+pub(super) fn describe(
+    state: &Shard,
+    viewer: &Viewer,
+    room: &RoomCode,
+    entry: EntryId,
+    item: Option<ItemId>,
+) -> Option<QueueReply> {
+    let entry = state.room(room)?.entry(entry)?;
+    let items = state.library().items_of(entry.track).filter(|it| state.may_use(viewer, it));
+    let song = match items.max_by_key(|it| Some(it.id) == item) {
+        Some(item) => rows::song(state, item),
+        None => rows::track(entry.track, state.track(&entry.track)?),
+    };
+    Some(QueueReply {
+        song: Some(song),
+        frames: entry.frames,
+        sample_rate: entry.sample_rate,
+        ..QueueReply::default()
+    })
+}

@@ -1,0 +1,171 @@
+//! The leader keeps a few songs waiting in each room that has a radio or autoplay.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_engine::time::presence::Presence;
+use jam_proto::author::{AUTOPLAY, Author};
+use jam_proto::event::Entry;
+use jam_proto::ids::RoomCode;
+use jam_proto::library::Selection;
+use jam_proto::room::Room;
+use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
+use jam_recommend::Taste;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Instant, sleep};
+
+use super::picking::{Criteria, recent_entries};
+use super::reasons::Basis;
+use super::similar::seeds;
+use super::{Recommender, tastes};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// After a round that found no song.
+const BACKOFF: Duration = Duration::from_secs(1);
+/// A room that nobody hears gets so many picks, and then none until somebody comes. It would otherwise copy the whole library.
+const UNHEARD_PICKS_MAX: u64 = 200;
+/// Without any taste, autoplay continues from so many of the room's last songs.
+const ROOM_SEEDS: usize = 10;
+
+/// Picks for each room in a task of its own, so that a slow source holds up no other room.
+pub struct PickSongs {
+    picker: Picker,
+    tasks: JoinSet<()>,
+    running: BTreeMap<RoomCode, AbortHandle>,
+    /// For rooms without listeners: their number of picks when that began.
+    unheard_from: BTreeMap<RoomCode, u64>,
+}
+
+#[derive(Clone)]
+struct Picker {
+    recommender: Recommender,
+    presence: Arc<Presence>,
+}
+
+impl PickSongs {
+    pub fn new(recommender: Recommender, presence: Arc<Presence>) -> Self {
+        let (tasks, running, unheard_from) = Default::default();
+        Self { picker: Picker { recommender, presence }, tasks, running, unheard_from }
+    }
+}
+
+impl Job for PickSongs {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL
+    }
+
+    fn clean_up(&mut self) {
+        while self.tasks.try_join_next().is_some() {}
+        self.running.retain(|_, task| !task.is_finished());
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        let (state, now) = (leader.group.read(Shard::clone), leader.clock.now());
+        let earlier = std::mem::take(&mut self.unheard_from);
+        let rooms =
+            state.library().radio().rooms().filter(|(code, _)| !state.are_requests_closed(code));
+        for (code, radio) in rooms.filter(|(_, it)| it.autoplay || it.station.is_some()) {
+            if self.picker.presence.count(code) == 0 {
+                let from = earlier.get(code).copied().unwrap_or(radio.picks);
+                self.unheard_from.insert(code.clone(), from);
+                if radio.picks >= from + UNHEARD_PICKS_MAX {
+                    continue;
+                }
+            }
+            if state.room(code).is_some_and(|room| radio.needs_pick(room, now)) {
+                self.running
+                    .entry(code.clone())
+                    .or_insert_with(|| self.tasks.spawn(self.picker.clone().run(code.clone())));
+            }
+        }
+    }
+}
+
+impl Picker {
+    async fn run(self, code: RoomCode) {
+        match self.pick(code).await {
+            Ok(true) => return,
+            Ok(false) => {}
+            Err(error) => tracing::debug!(%error, "could not pick a song"),
+        }
+        sleep(BACKOFF).await;
+    }
+
+    /// Returns whether a song was queued.
+    async fn pick(&self, code: RoomCode) -> Result<bool, ApiError> {
+        let changes = &self.recommender.queueing.changes;
+        let (state, now) = (changes.group.read(Shard::clone), changes.clock.now());
+        let Some(room) = state.room(&code).cloned() else { return Ok(false) };
+        // A new leader waits for the listeners' reports, unless the music is about to end.
+        if self.presence.people(&code, Instant::now()).is_none() && room.queue_len_at(now) > 1 {
+            return Ok(false);
+        }
+        let present = self.present(&state, &room, now);
+        match changes.compute(move || criteria(&state, &room, &present, now)).await? {
+            Some(criteria) => Ok(self.recommender.queue_pick(None, criteria).await?.is_some()),
+            None => Ok(false),
+        }
+    }
+
+    /// The listeners, and the connected guests who have added songs: at a party, most phones stay silent.
+    fn present(&self, state: &Shard, room: &Room, now: SharedTime) -> BTreeSet<Author> {
+        let adders = recent_entries(room, now).into_iter().map(|entry| entry.added_by);
+        let connected = adders
+            .filter(|it| it.id().is_some_and(|id| !self.presence.is_idle(id, Instant::now())));
+        let named = |person: Author| {
+            let known = person.id().and_then(|id| state.people().get(id));
+            known.map_or(person, |known| known.author.clone())
+        };
+        self.presence.authors(room.code()).into_iter().map(named).chain(connected).collect()
+    }
+}
+
+/// `None`: the room gets no pick now.
+fn criteria(
+    state: &Shard,
+    room: &Room,
+    present: &BTreeSet<Author>,
+    now: SharedTime,
+) -> Option<Criteria> {
+    let code = room.code();
+    let (radio, viewer) = (state.library().radio().room(code)?, state.radio_viewer(code)?);
+    if radio.station.is_none() && state.has_unqueued_songs(code, now) {
+        return None;
+    }
+    let seed = radio.station.as_ref().and_then(|station| Selection::parse(&station.seed));
+    let seed = seed.filter(|seed| *seed != Selection::Library);
+    // A radio whose seed was deleted continues like autoplay.
+    let taste = match seed.and_then(|seed| seeds(state, &viewer, seed).ok()) {
+        Some(items) => (Taste::of(items.iter().map(|item| item.id.0)), Basis::Seed),
+        None => taste_in_turn(state, &recent_entries(room, now), present, radio.picks),
+    };
+    Some(Criteria::new(state, room, now, viewer, taste))
+}
+
+/// The turn follows from the replicated number of picks, so a new leader continues the round.
+fn taste_in_turn(
+    state: &Shard,
+    recent: &[Entry],
+    present: &BTreeSet<Author>,
+    picks: u64,
+) -> (Taste, Basis) {
+    let has_added = |person: &Author| recent.iter().any(|entry| entry.added_by == *person);
+    let known: Vec<&Author> =
+        present.iter().filter(|it| has_added(it) || tastes::is_known(state, it)).collect();
+    if let Some(&person) = known.get(picks as usize % known.len().max(1)) {
+        let mut taste = tastes::of_person(state, person);
+        let added = recent.iter().filter(|entry| entry.added_by == *person);
+        tastes::songs_of(state, added).into_iter().for_each(|song| taste.list(song));
+        if !taste.is_empty() {
+            return (taste, Basis::People);
+        }
+    }
+    let chosen = recent.iter().rev().filter(|entry| entry.added_by.name() != AUTOPLAY);
+    (Taste::of(tastes::songs_of(state, chosen.take(ROOM_SEEDS))), Basis::Room)
+}

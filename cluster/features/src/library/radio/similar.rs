@@ -1,0 +1,97 @@
+//! Songs and artists like a given song or set of songs.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::command::Rejection;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::library::{Group, GroupKind, Item, ItemId, Selection, Viewer};
+use jam_proto::shard::Shard;
+use jam_recommend::{Model, Taste};
+
+use super::reasons::{Basis, in_words};
+use super::{Recommender, is_candidate};
+
+/// A larger selection is represented by an even sample.
+const SEEDS_MAX: usize = 1_000;
+
+/// The best first.
+pub struct Similar {
+    /// Each with the reason.
+    pub songs: Vec<(Arc<Item>, String)>,
+    pub artists: Vec<Group>,
+}
+
+impl Recommender {
+    /// At most `count` of each, among what the viewer sees.
+    pub async fn similar(
+        &self,
+        viewer: Viewer,
+        seed: Selection,
+        count: usize,
+    ) -> Result<Similar, ApiError> {
+        self.with_model(move |model, state| find(model, state, &viewer, seed, count)).await?
+    }
+}
+
+/// The songs that an id stands for; at least one.
+pub(super) fn seeds(
+    state: &Shard,
+    viewer: &Viewer,
+    seed: Selection,
+) -> Result<Vec<Arc<Item>>, ApiError> {
+    let mut items: Vec<&Arc<Item>> = match seed {
+        Selection::Song(id) => vec![state.item_for(viewer, id)?],
+        Selection::Track(track) => {
+            state.library().items_of(track).filter(|item| state.may_use(viewer, item)).collect()
+        }
+        _ => state.members(viewer, seed, false).into_iter().map(|member| member.item).collect(),
+    };
+    if items.is_empty() {
+        let unknown = || match seed {
+            Selection::Track(_) => Rejection::other(
+                ErrorCode::ItemUnknown,
+                "only songs of the library have recommendations; `jam library share` puts your upload there",
+            ),
+            _ => Rejection::item_unknown(&format_args!("songs in `{seed}`")),
+        };
+        return Err(state.restriction_in(viewer, seed).unwrap_or_else(unknown).into());
+    }
+    items.retain(|item| !state.library().is_spoken(item.id));
+    if items.is_empty() {
+        let message = "episodes and audiobooks have no recommendations; choose some music";
+        return Err(ApiError::Invalid(message.to_owned()));
+    }
+    let step = items.len().div_ceil(SEEDS_MAX);
+    Ok(items.into_iter().step_by(step).cloned().collect())
+}
+
+fn find(
+    model: &Model,
+    state: &Shard,
+    viewer: &Viewer,
+    seed: Selection,
+    count: usize,
+) -> Result<Similar, ApiError> {
+    let (seeds, allowed) = (seeds(state, viewer, seed)?, |id| is_candidate(state, viewer, id));
+    let mut songs = Vec::new();
+    for pick in model.similar_songs(&Taste::of(seeds.iter().map(|it| it.id.0)), count, &allowed) {
+        let Some(item) = state.library().item(ItemId(pick.song)) else { continue };
+        songs.push((item.clone(), in_words(item, pick.reason, Basis::Seed)));
+    }
+    let artists_of = |item: &Arc<Item>| item.details().artists.into_iter().map(|it| it.key);
+    let mut known: BTreeSet<u64> = match seed {
+        Selection::Group(group) if group.kind == GroupKind::Artist => {
+            [state.library().resolve(group).key].into()
+        }
+        _ => seeds.iter().flat_map(artists_of).collect(),
+    };
+    let mut artists = match known.first() {
+        Some(only) if known.len() == 1 => model.similar_artists(*only, count, &allowed),
+        _ => songs.iter().flat_map(|(item, _)| artists_of(item)).collect(),
+    };
+    artists.retain(|key| known.insert(*key));
+    let artists = artists.into_iter().take(count).map(|key| Group { kind: GroupKind::Artist, key });
+    Ok(Similar { songs, artists: artists.collect() })
+}

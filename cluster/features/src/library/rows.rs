@@ -1,0 +1,132 @@
+//! Songs as clients see them. The caller has checked who may see them.
+
+use jam_proto::ids::{RoomCode, TrackId};
+use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection, Viewer};
+use jam_proto::order::List;
+use jam_proto::people::Kind;
+use jam_proto::playlists::{LIKES, Playlist};
+use jam_proto::shard::Shard;
+use jam_proto::time::Flicks;
+use jam_proto::wire::log::v1::Credit;
+use jam_proto::wire::v1::{Link, Row, Track};
+
+use super::encodings;
+
+/// A playlist shows the first cover among so many of its songs.
+const COVER_CANDIDATES: usize = 8;
+
+/// A song of the catalog.
+pub fn song(state: &Shard, item: &Item) -> Row {
+    let details = item.details();
+    let source = item.source.and_then(|id| state.library().source(id));
+    Row {
+        r#type: "song".to_owned(),
+        id: item.id.to_string(),
+        album_id: details.album_group().map(|album| album.to_string()).unwrap_or_default(),
+        title: details.title,
+        artist: details.artist,
+        artists: links(GroupKind::Artist, details.artists),
+        album: details.album,
+        album_artist: details.album_artist,
+        disc: details.disc,
+        number: details.number,
+        date: details.date,
+        genres: links(GroupKind::Genre, details.genres),
+        compilation: details.compilation,
+        length_ms: details.length_ms.into(),
+        cover: if details.has_cover {
+            item.id.to_string()
+        } else {
+            encodings::sibling_cover(state, item)
+        },
+        state: state.state_of(item).as_str().to_owned(),
+        track: state.copy_of(item).map(|track| track.to_string()).unwrap_or_default(),
+        source: source.map(|source| source.name.clone()).unwrap_or_default(),
+        added_unix: item.added_unix,
+        sort_name: details.sort_title,
+        isrc: details.isrc,
+        musicbrainz_id: details.recording_mbid,
+        label: details.label,
+        composer: details.composer,
+        explicit: details.explicit,
+        ..Row::default()
+    }
+}
+
+/// Where a song's file is within its source. Empty for an upload, and for a guest.
+pub(crate) fn path(state: &Shard, viewer: &Viewer, item: &Item) -> String {
+    let person = viewer.person().and_then(|id| state.people().get(id));
+    let file = item.details().file.filter(|_| person.is_none_or(|it| it.kind != Kind::Guest));
+    file.map(|file| String::from_utf8_lossy(&file.path).into_owned()).unwrap_or_default()
+}
+
+/// A song by its track alone: an upload that is not in the catalog, or an entry whose item the caller does not see.
+pub fn track(id: TrackId, track: &Track) -> Row {
+    let name = Selection::Track(id).to_string();
+    let has_cover = track.derived.iter().any(|made| made.name == "cover");
+    Row {
+        r#type: "song".to_owned(),
+        cover: if has_cover { name.clone() } else { String::new() },
+        id: name,
+        title: track.title.clone(),
+        artist: track.artist.clone(),
+        album: track.album.clone(),
+        album_artist: track.album_artist.clone(),
+        length_ms: (Flicks::from_frames(track.frames, track.sample_rate).as_nanos() / 1_000_000)
+            as u64,
+        state: ItemState::Copied.as_str().to_owned(),
+        track: id.to_string(),
+        explicit: track.explicit,
+        ..Row::default()
+    }
+}
+
+/// A playlist that the viewer may read.
+pub fn playlist(state: &Shard, viewer: &Viewer, list: &Playlist) -> Row {
+    let mut first = list
+        .entries
+        .iter()
+        .take(COVER_CANDIDATES)
+        .filter_map(|entry| state.library().item(entry.item));
+    let covered = first.find(|item| state.may_use(viewer, item) && item.details().has_cover);
+    Row {
+        r#type: "playlist".to_owned(),
+        id: if list.is_likes { LIKES.to_owned() } else { list.id.to_string() },
+        title: list.name.clone(),
+        artist: state.name_of(&list.owner).to_owned(),
+        songs: list.entries.len() as u32,
+        length_ms: list.entries.length_ms(),
+        cover: covered.map(|item| item.id.to_string()).unwrap_or_default(),
+        added_unix: list.created_unix,
+        ..Row::default()
+    }
+}
+
+/// A playlist may have been renamed since a room began to play it.
+pub fn list_title(state: &Shard, room: &RoomCode, list: &List) -> String {
+    playlist_of(state, room, list).map_or(&list.plan.title, |playlist| &playlist.name).clone()
+}
+
+/// `None` unless a room's list is a playlist that its author can still read.
+pub(super) fn playlist_of<'a>(
+    state: &'a Shard,
+    room: &RoomCode,
+    list: &List,
+) -> Option<&'a Playlist> {
+    let Selection::Playlist(id) = Selection::parse(&list.plan.selection)? else { return None };
+    state.playlist_seen_by(&state.list_viewer(room, list), id).map(AsRef::as_ref)
+}
+
+/// The id of what a room plays, for everybody in it. That of a playlist is also its link, so it is left out.
+pub fn shown_id(selection: &str) -> String {
+    match Selection::parse(selection) {
+        Some(Selection::Playlist(_)) => String::new(),
+        _ => selection.to_owned(),
+    }
+}
+
+/// Links to artists or genres.
+pub fn links(kind: GroupKind, credits: Vec<Credit>) -> Vec<Link> {
+    let link = |Credit { key, name, .. }| Link { id: Group { kind, key }.to_string(), name };
+    credits.into_iter().map(link).collect()
+}

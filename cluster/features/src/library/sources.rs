@@ -1,0 +1,112 @@
+//! Music folders: indexed in place, and copied into the cluster one song at a time.
+//!
+//! The log names the one node that reads each source. That node probes the folder (`monitor`), lists it (`walk`), reads the headers of
+//! changed files (`headers`), matches them to items (`identity`) and commits the result (`scan`). Other nodes reach it through `peers`.
+//! Every access to a folder goes through `root`, so a hung mount holds only a few threads of its own.
+//! Songs follow their files out of a `dropped` source (`arrivals`, `doubles`), and `compare` checks the copies of changed files.
+//! A source may also be a Subsonic server (`remote`).
+
+mod arrivals;
+mod batch;
+mod claim;
+mod compare;
+mod copy;
+mod covers;
+mod doubles;
+mod dropped;
+mod folder;
+mod headers;
+mod identity;
+mod lyrics;
+mod monitor;
+mod notifications;
+mod overlap;
+mod peers;
+mod prepare;
+mod relay;
+mod remote;
+mod root;
+mod scan;
+mod stamp;
+mod status;
+mod walk;
+
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use futures_util::future::join_all;
+use jam_link::ChannelPool;
+use jam_proto::library::SourceId;
+use jam_songs::blobs::Blobs;
+use tokio::time::Instant;
+
+pub use self::batch::folder_change;
+use self::folder::Folder;
+pub use self::folder::MusicFolder;
+pub use self::lyrics::to_wire as lyrics_to_wire;
+pub use self::monitor::MarkSourcesOffline;
+pub use self::relay::Sound;
+pub use self::status::summarize;
+use super::changes::Changes;
+
+/// The sources of all nodes, as one node reaches them.
+pub struct Sources {
+    changes: Changes,
+    blobs: Arc<Blobs>,
+    /// This node's own.
+    folders: Vec<Folder>,
+    channels: ChannelPool,
+    copies: copy::Running,
+    sounds: relay::OpenSounds,
+    thumbnails: covers::Thumbnails,
+    upgrade_deadline: OnceLock<Instant>,
+}
+
+impl Sources {
+    /// Touches none of the folders. `data` is the node's data folder.
+    pub fn new(
+        changes: Changes,
+        blobs: Arc<Blobs>,
+        folders: &[MusicFolder],
+        data: &Path,
+    ) -> Arc<Self> {
+        let world = &changes.world;
+        Arc::new(Self {
+            folders: folders.iter().map(|it| Folder::new(world, it, data)).collect(),
+            channels: peers::channels(world),
+            copies: copy::Running::default(),
+            sounds: relay::OpenSounds::default(),
+            thumbnails: covers::Thumbnails::default(),
+            upgrade_deadline: OnceLock::new(),
+            changes,
+            blobs,
+        })
+    }
+
+    /// Keeps the catalog true to this node's folders, for as long as it is polled.
+    pub async fn run(self: Arc<Self>) {
+        let folders = join_all(self.folders.iter().map(|folder| self.run_folder(folder)));
+        tokio::join!(folders, self.watch_unconfigured());
+    }
+
+    async fn run_folder(self: &Arc<Self>, folder: &Folder) {
+        if let Some(server) = &folder.server {
+            return Box::pin(self.run_remote(folder, server)).await;
+        }
+        tokio::join!(
+            self.monitor(folder),
+            scan::run(self, folder),
+            Box::pin(self.compare_copies(folder)),
+            folder.schedule()
+        );
+    }
+
+    /// The folder of a source, while it is online and this node reads it.
+    fn folder_of(&self, source: SourceId) -> Option<&Folder> {
+        self.folders.iter().find(|folder| folder.state.borrow().active == Some(source))
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,221 @@
+//! Decides which source a folder is, and whether this node reads it.
+//!
+//! Nodes that mount one folder under one name share a source: one reads it, and another takes over when it goes offline. A default name
+//! does not prove that, since every laptop has a folder called `Music`. Then the contents are compared, and a folder with other songs
+//! becomes the source `NAME@2`. That is permanent, so a catalog that merely lags behind a shared folder must not lead to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::{Library, Source, SourceId};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{ClaimSource, SetSource, folder_change};
+use jam_proto::wire::peer::v1::ScanReportRequest;
+
+use super::Sources;
+use super::batch::folder_change;
+use super::folder::Folder;
+use super::overlap::{Overlap, measure, predecessor};
+use super::root::Lane;
+use crate::library::changes::operation;
+
+/// A mirror may lag a little.
+const SAME_PERCENT: usize = 90;
+const MOVED_PERCENT: usize = 51;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    /// The log names this node, whether the source is online or not.
+    Reader(SourceId),
+    Standby,
+    /// Another node must finish its scan before the folders can be compared.
+    Undecided,
+}
+
+enum Verdict {
+    Same,
+    /// The source is offline and has no files, so any folder may take it.
+    Vacant,
+    Different,
+    Wait(Role),
+}
+
+/// What this process has found out about one folder.
+#[derive(Default)]
+pub(super) struct Claim {
+    /// The source of another node that has the same songs.
+    same: Option<SourceId>,
+    /// Comparisons that count only if they come out the same after the source's next scan.
+    mismatches: BTreeMap<SourceId, Overlap>,
+    different: BTreeSet<SourceId>,
+}
+
+impl Claim {
+    /// Proposes only what has changed.
+    pub async fn update(
+        &mut self,
+        sources: &Sources,
+        folder: &Folder,
+        is_readable: bool,
+    ) -> Result<Role, ApiError> {
+        let (changes, node) = (&sources.changes, sources.changes.group.place());
+        let settled = |state: &Shard, found: (SourceId, &Source)| {
+            let is_claimed = found.1.node != node
+                || state.level() < FeatureLevel::HOUSEHOLD
+                || found.1.location == folder.location && !found.1.is_dropped;
+            settled(found, node, is_readable).filter(|_| is_claimed)
+        };
+        let role =
+            changes.group.read(|state| settled(state, self.known(state.library(), folder, node)?));
+        if let Some(role) = role {
+            return Ok(role);
+        }
+        changes.current().await?;
+        sources.drop_unconfigured().await?;
+        let state = changes.group.read(Shard::clone);
+        let library = state.library().clone();
+        let mut found = self.known(&library, folder, node);
+        if found.is_none() && !is_readable {
+            // Nothing is known of its contents, so it takes no name from a folder that has some.
+            return Ok(Role::Standby);
+        }
+        let namesakes: Vec<_> =
+            library.sources().filter(|(_, it)| folder.is_named(&it.name)).collect();
+        for (id, source) in namesakes {
+            if found.is_some() || self.different.contains(&id) {
+                continue;
+            }
+            match self.compare(sources, folder, &library, (id, source)).await? {
+                Verdict::Same => (self.same, found) = (Some(id), Some((id, source))),
+                Verdict::Vacant => found = Some((id, source)),
+                Verdict::Different => self.different.extend([id]),
+                Verdict::Wait(role) => return Ok(role),
+            }
+        }
+        if let Some(role) = found.and_then(|found| settled(&state, found)) {
+            return Ok(role);
+        }
+        let (name, reader) = match found {
+            Some((_, source)) => (source.name.clone(), source.node),
+            None => (free_name(&library, &folder.settings.name), 0),
+        };
+        let mut claim = set_source(&name, reader, node, is_readable);
+        if state.level() >= FeatureLevel::HOUSEHOLD {
+            let predecessor = match found {
+                Some(_) => 0,
+                None => find_predecessor(sources, folder, &state).await?.map_or(0, |id| id.0),
+            };
+            let set = Some(SetSource { name, node, online: is_readable, if_node: Some(reader) });
+            let source = ClaimSource { set, location: folder.location, predecessor };
+            claim = folder_change(None, folder_change::Kind::Claim(source));
+        }
+        let answer = changes.propose(claim).await?;
+        Ok(Role::Reader(SourceId(answer.value as u32)))
+    }
+
+    fn known<'a>(
+        &self,
+        library: &'a Library,
+        folder: &Folder,
+        node: u64,
+    ) -> Option<(SourceId, &'a Source)> {
+        let own = library.sources().find(|(_, it)| it.node == node && folder.reads(it));
+        let named =
+            library.source_named(&folder.settings.name).filter(|_| folder.settings.has_chosen_name);
+        own.or(named)
+            .or_else(|| self.same.zip(library.source(self.same?)))
+            .filter(|(_, it)| !it.is_forgotten)
+    }
+
+    async fn compare(
+        &mut self,
+        sources: &Sources,
+        folder: &Folder,
+        library: &Library,
+        (id, source): (SourceId, &Source),
+    ) -> Result<Verdict, ApiError> {
+        if folder.server.is_some() {
+            // Only servers on loopback get here, and each machine has its own.
+            return Ok(Verdict::Different);
+        }
+        let mut is_scanning = false;
+        if source.is_online {
+            let reports = sources.reports_of(source.node, ScanReportRequest::default()).await?;
+            is_scanning = !reports.iter().any(|it| it.name == source.name && !it.scanning);
+        }
+        is_scanning |= sources.changes.current().await?.library().source(id) != Some(source);
+        if is_scanning && (source.batches == 0 || self.mismatches.contains_key(&id)) {
+            return Ok(Verdict::Wait(Role::Undecided));
+        }
+        let library = library.clone();
+        let overlap = folder.root.clone().run(Lane::Scan, move |root| measure(root, &library, id));
+        let Ok(Some(overlap)) = overlap.await? else { return Ok(Verdict::Wait(Role::Standby)) };
+        // An offline source can't know of the songs that were added since.
+        let has_no_more = !source.is_online || overlap.folder_percent >= SAME_PERCENT;
+        match overlap.source_percent {
+            None if !source.is_online => return Ok(Verdict::Vacant),
+            Some(SAME_PERCENT..) if has_no_more => return Ok(Verdict::Same),
+            // This node's own folder, at a new path.
+            Some(MOVED_PERCENT..)
+                if source.is_dropped
+                    && source.node == sources.changes.group.place()
+                    && overlap.folder_percent >= MOVED_PERCENT =>
+            {
+                return Ok(Verdict::Same);
+            }
+            Some(0) if overlap.folder_percent == 0 => return Ok(Verdict::Different),
+            _ if self.mismatches.get(&id) == Some(&overlap) => return Ok(Verdict::Different),
+            _ => {}
+        }
+        if source.is_online {
+            let scan = ScanReportRequest { scan: vec![source.name.clone()], skipped_files: false };
+            sources.reports_of(source.node, scan).await?;
+        }
+        self.mismatches.insert(id, overlap);
+        Ok(Verdict::Wait(Role::Undecided))
+    }
+}
+
+/// The absent source that a new folder was, if any.
+async fn find_predecessor(
+    sources: &Sources,
+    folder: &Folder,
+    state: &Shard,
+) -> Result<Option<SourceId>, ApiError> {
+    let (library, absent) = (state.library().clone(), sources.absent_sources(state));
+    if absent.is_empty() || folder.server.is_some() {
+        return Ok(None);
+    }
+    let found =
+        folder.root.clone().run(Lane::Scan, move |root| predecessor(root, &library, &absent));
+    found
+        .await?
+        .map_err(|error| ApiError::Unavailable(format!("the folder can't be read: {error}")))
+}
+
+/// This node's role, unless the source must be changed.
+fn settled((id, source): (SourceId, &Source), node: u64, is_readable: bool) -> Option<Role> {
+    match source.node == node {
+        true => (source.is_online == is_readable).then_some(Role::Reader(id)),
+        false => (source.is_online || !is_readable).then_some(Role::Standby),
+    }
+}
+
+/// Applied only while `reader` reads the source; 0: while there is none of this name.
+pub(super) fn set_source(name: &str, reader: u64, node: u64, online: bool) -> Op {
+    let set = SetSource { name: name.to_owned(), node, online, if_node: Some(reader) };
+    operation(None, Kind::SetSource(set))
+}
+
+/// Two nodes that need one at once pick the same, so one of them is refused and compares its folder with the other's.
+fn free_name(library: &Library, name: &str) -> String {
+    let (mut free, mut number) = (name.to_owned(), 1);
+    while library.source_named(&free).is_some_and(|(_, source)| !source.is_forgotten) {
+        number += 1;
+        free = format!("{name}@{number}");
+    }
+    free
+}

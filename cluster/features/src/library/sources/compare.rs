@@ -1,0 +1,87 @@
+//! Compares copies with the whole content of their files. A scan reads only headers, so it can't tell a retag from an edit.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::task::poll;
+use jam_proto::ids::TrackId;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::{ItemId, SourceId};
+use jam_proto::shard::Shard;
+use jam_songs::blobs::Purpose;
+use jam_world::{Cursor, File};
+use tokio::time::{Instant, sleep};
+
+use super::Sources;
+use super::folder::Folder;
+use super::monitor::INTERVAL;
+use super::prepare::Prepared;
+
+const RETRY_AFTER: Duration = Duration::from_secs(10);
+
+impl Sources {
+    /// Confirms or replaces the copies of changed files after each scan, so that they play when the folder goes offline.
+    pub(super) async fn compare_copies(self: &Arc<Self>, folder: &Folder) {
+        let (mut compared_at, mut unplayable) = (None, BTreeSet::new());
+        loop {
+            poll::pause(INTERVAL).await;
+            let Some(source) = folder.state.borrow().active else { continue };
+            let state = self.changes.group.read(Shard::clone);
+            let now = state.library().source(source).map(|it| (source, it.batches));
+            if now == compared_at || state.level() < FeatureLevel::HOUSEHOLD {
+                continue;
+            }
+            let Ok(due) = self.changes.compute(move || due(&state, source)).await else { continue };
+            compared_at = now;
+            for file @ (item, _) in due {
+                let is_due = self.changes.group.read(|state| {
+                    state.library().item(item).is_some_and(|item| item.needs_comparison())
+                });
+                if !is_due || unplayable.contains(&file) {
+                    continue;
+                }
+                let began = Instant::now();
+                match self.copy_for(item, Purpose::Ahead).await {
+                    Ok(_) => {}
+                    Err(ApiError::Unavailable(_)) => compared_at = None,
+                    Err(error) => {
+                        tracing::warn!(song = %item, %error, "could not copy a changed file");
+                        unplayable.insert(file);
+                    }
+                }
+                // Half of the time is left to those who listen.
+                sleep(began.elapsed()).await;
+            }
+            if compared_at.is_none() {
+                sleep(RETRY_AFTER).await;
+            }
+        }
+    }
+
+    /// Whether a file has the bytes of a copy, or all of its audio packets. False if that can't be told.
+    pub(super) async fn sounds_like(&self, file: &Prepared, copy: TrackId) -> bool {
+        if file.id == copy {
+            return true;
+        }
+        let Some(copy) = self.blobs.file(&copy.into()).await else { return false };
+        let file = file.file.clone();
+        let is_same = move || hash_sound(file).is_some_and(|hash| hash_sound(copy) == Some(hash));
+        self.changes.compute(is_same).await.unwrap_or(false)
+    }
+}
+
+/// Items and the versions of their files. Those whose copy may not be used meanwhile come first.
+fn due(state: &Shard, source: SourceId) -> Vec<(ItemId, u64)> {
+    let copies = state.library().copies().filter(|(track, _)| !state.is_lost(track));
+    let mut items: Vec<_> = copies.map(|(_, item)| item).collect();
+    items.retain(|item| item.source == Some(source) && item.needs_comparison());
+    items.sort_by_key(|item| (item.current_track().is_some(), std::cmp::Reverse(item.used)));
+    items.iter().map(|item| (item.id, item.details().file_version())).collect()
+}
+
+fn hash_sound(file: Arc<dyn File>) -> Option<[u8; 32]> {
+    let bytes = file.len().ok()?;
+    jam_media::hash_sound(jam_media::source(Cursor::new(file), bytes)).ok()
+}

@@ -1,0 +1,288 @@
+//! Copies a song from its folder into the cluster, the way that an upload goes, and checks that it could be copied again.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::{BoxFuture, Shared};
+use futures_util::{FutureExt, StreamExt, stream};
+use jam_engine::error::api_error::ApiError;
+use jam_files::names;
+use jam_proto::command::Rejection;
+use jam_proto::convert::cut_tag;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::TrackId;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::{ItemId, SourceId};
+use jam_proto::limits::CHUNK_BYTES_MAX;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
+use jam_proto::wire::peer::v1::{SourceItem, SourceItems};
+use jam_songs::blobs::{Purpose, Received, SongError};
+use tokio::time::timeout;
+use tonic::Status;
+
+use super::batch::folder_change;
+use super::folder::Folder;
+use super::peers::answer;
+use super::prepare::{Failure, Prepared, prepare};
+use super::root::{Lane, not_responding};
+use super::{Sources, lock, stamp, walk};
+use crate::library::changes::operation;
+
+/// A caller waits this long. The copy goes on, and the next call joins it.
+const WAIT: Duration = Duration::from_secs(20);
+/// The largest song over a slow uplink.
+const COPY_TIMEOUT: Duration = Duration::from_secs(3600);
+const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
+const RUNNING_MAX: usize = 64;
+
+/// The copies that this node is making.
+pub(super) type Running =
+    Mutex<BTreeMap<ItemId, Shared<BoxFuture<'static, Result<TrackId, ApiError>>>>>;
+
+impl Sources {
+    /// Returns when an item has a copy on a majority. [`ApiError::Unavailable`] may pass; after any other error the file can't be played.
+    pub async fn copy(self: &Arc<Self>, item: ItemId) -> Result<TrackId, ApiError> {
+        let state = self.changes.current().await.map_err(unavailable)?;
+        if let Some(track) = state.library().item(item).and_then(|item| state.copy_of(item)) {
+            return Ok(track);
+        }
+        let known = state.library().item(item).and_then(|item| item.current_track());
+        if let Some(track) = known.filter(|track| state.is_deferred(track)) {
+            match timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| spreading())? {
+                Ok(()) => return Ok(track),
+                Err(error) => tracing::debug!(song = %item, %error, "asking the song's source"),
+            }
+        }
+        let (_, node, _) = locate(&state, item)?;
+        if node == self.changes.group.place() {
+            return self.copy_here(item).await;
+        }
+        let (mut client, request) = self.call(node, SourceItem { item: item.0, size: 0 })?;
+        let copied = answer(node, WAIT + Duration::from_secs(2), client.copy_item(request)).await?;
+        self.changes.current().await.map_err(unavailable)?;
+        Ok(TrackId::from_wire(&copied.track)?)
+    }
+
+    pub(super) async fn copy_here(self: &Arc<Self>, item: ItemId) -> Result<TrackId, ApiError> {
+        // This may join a copy that was begun ahead, and ends as a deferred one.
+        let track = self.copy_for(item, Purpose::Wanted).await?;
+        let confirmed = timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| spreading())?;
+        confirmed.map(|()| track).map_err(unavailable)
+    }
+
+    /// Copies an item of this node's own sources, even if the catalog lists a copy. The copy may be deferred.
+    pub async fn copy_for(
+        self: &Arc<Self>,
+        item: ItemId,
+        purpose: Purpose,
+    ) -> Result<TrackId, ApiError> {
+        let copy = {
+            let mut running = lock(&self.copies);
+            if running.len() >= RUNNING_MAX && !running.contains_key(&item) {
+                return Err(unavailable("too many songs are being copied; try again in a moment"));
+            }
+            let this = self.clone();
+            let work = async move {
+                let copied = timeout(COPY_TIMEOUT, this.make_copy(item, purpose)).await;
+                lock(&this.copies).remove(&item);
+                copied.map_err(|_| not_responding())?
+            };
+            let start =
+                || tokio::spawn(work).map(|ended| ended.map_err(unavailable)?).boxed().shared();
+            running.entry(item).or_insert_with(start).clone()
+        };
+        let slow = "the song is still being copied from its folder; try again in a moment";
+        timeout(WAIT, copy).await.map_err(|_| unavailable(slow))?
+    }
+
+    /// A file that was retagged or moved since the last scan is found by another scan.
+    async fn make_copy(&self, item: ItemId, purpose: Purpose) -> Result<TrackId, ApiError> {
+        for _ in 0..2 {
+            let state = self.changes.current().await.map_err(unavailable)?;
+            let (folder, song) = self.locate_here(&state, item)?;
+            let is_versioned = state.level() >= FeatureLevel::HOUSEHOLD;
+            let known =
+                state.library().item(item).filter(|it| is_versioned && it.needs_comparison());
+            let known = known.and_then(|item| item.track).filter(|track| !state.is_lost(track));
+            let known = known.filter(|track| !self.blobs.lost().contains(&(*track).into()));
+            drop(state);
+            let copied = tokio::select! {
+                biased;
+                copied = self.ingest(purpose, folder, known, song.clone()) => copied,
+                () = folder.until(|state| state.active.is_none()) => return Err(not_responding()),
+            };
+            match copied {
+                Ok(track) => {
+                    let copy = SetCopy {
+                        item: item.0,
+                        track: track.to_wire(),
+                        fingerprint: song.fingerprint(),
+                    };
+                    let copy = if is_versioned {
+                        let copy =
+                            VerifiedCopy { copy: Some(copy), file_version: song.file_version() };
+                        folder_change(None, folder_change::Kind::VerifyCopy(copy))
+                    } else {
+                        operation(None, Kind::SetCopy(copy))
+                    };
+                    self.changes.propose(copy).await.map_err(unavailable)?;
+                    // Lyrics must not cost the song. The next request for them copies them.
+                    if let Err(error) = self.lyrics_here(item).await {
+                        tracing::debug!(song = %item, %error, "could not read a song's lyrics");
+                    }
+                    return Ok(track);
+                }
+                Err(Failure::Changed) => folder.rescan().await,
+                Err(Failure::Temporary(reason)) => return Err(unavailable(reason)),
+                Err(Failure::Unplayable(reason)) => return Err(unplayable(&song, &reason)),
+            }
+        }
+        Err(unavailable("the song's file is being changed; try again in a moment"))
+    }
+
+    pub(super) async fn prepare_copy(
+        &self,
+        folder: &Folder,
+        song: ItemDetails,
+    ) -> Result<Prepared, Failure> {
+        if let Some(server) = &folder.server {
+            let mut prepared = Box::pin(self.download(folder, server, &song)).await?;
+            prepared.cover = self.remote_cover(server, &song.file.unwrap_or_default()).await;
+            return Ok(prepared);
+        }
+        let blobs = self.blobs.clone();
+        let prepared =
+            folder.root.clone().run(Lane::Serve, move |root| prepare(root, &blobs, &song));
+        prepared.await.map_err(|error| Failure::Temporary(error.to_string()))?
+    }
+
+    /// A `known` copy stays if it has the sound of the file.
+    async fn ingest(
+        &self,
+        purpose: Purpose,
+        folder: &Folder,
+        known: Option<TrackId>,
+        song: ItemDetails,
+    ) -> Result<TrackId, Failure> {
+        let path = song.file.as_ref().map_or(&[][..], |file| &file.path);
+        let file_name = cut_tag(names::display(walk::name(stamp::path(path))));
+        let prepared = self.prepare_copy(folder, song).await?;
+        if let Some(copy) = known
+            && self.sounds_like(&prepared, copy).await
+        {
+            return Ok(copy);
+        }
+        let Prepared { file, bytes, id, cover, scratch: _scratch } = prepared;
+        let root = folder.root.clone();
+        let chunks = stream::iter((0..bytes).step_by(CHUNK_BYTES_MAX)).then(move |at| {
+            let file = file.clone();
+            let read = root.clone().run(Lane::Serve, move |_| {
+                let mut chunk = vec![0; (bytes - at).min(CHUNK_BYTES_MAX as u64) as usize];
+                file.read_exact_at(&mut chunk, at).map(|()| Bytes::from(chunk))
+            });
+            async move { Ok::<_, Status>(read.await?.map_err(unavailable)?) }
+        });
+        let start = Received { id, bytes, offset: 0, file_name, origin: None };
+        match self.blobs.upload_for(purpose, start, chunks.boxed(), cover).await {
+            Ok(_) => Ok(id),
+            Err(SongError::HashMismatch) => Err(Failure::Changed),
+            Err(SongError::Unsupported(refusal)) => Err(refusal.into()),
+            Err(error @ SongError::TooLarge(_)) => Err(Failure::Unplayable(error.to_string())),
+            Err(error) => Err(Failure::Temporary(error.to_string())),
+        }
+    }
+
+    /// The items whose files are present and unchanged right now, in the given order.
+    pub async fn verify(&self, items: &[ItemId]) -> Vec<ItemId> {
+        let state = self.changes.group.read(Shard::clone);
+        let mut by_source = BTreeMap::<_, SourceItems>::new();
+        for item in items {
+            if let Ok((source, node, _)) = locate(&state, *item) {
+                by_source.entry((source, node)).or_default().items.push(item.0);
+            }
+        }
+        let mut present = Vec::new();
+        for ((_, node), items) in by_source {
+            match self.verify_at(node, items).await {
+                Ok(verified) => present.extend(verified.items),
+                Err(error) => tracing::debug!(node, %error, "could not verify the files of copies"),
+            }
+        }
+        present.sort_unstable();
+        items.iter().copied().filter(|item| present.binary_search(&item.0).is_ok()).collect()
+    }
+
+    async fn verify_at(&self, node: u64, items: SourceItems) -> Result<SourceItems, ApiError> {
+        if node == self.changes.group.place() {
+            return timeout(VERIFY_TIMEOUT, self.verify_here(items))
+                .await
+                .map_err(|_| not_responding())?;
+        }
+        let (mut client, request) = self.call(node, items)?;
+        answer(node, VERIFY_TIMEOUT, client.verify_items(request)).await
+    }
+
+    pub(super) async fn verify_here(&self, asked: SourceItems) -> Result<SourceItems, ApiError> {
+        let (state, mut items) = (self.changes.current().await?, Vec::new());
+        for item in asked.items {
+            let Ok((folder, song)) = self.locate_here(&state, ItemId(item)) else { continue };
+            if let Some(server) = &folder.server {
+                let is_present = Self::open_remote(server, &song).await.is_ok();
+                items.extend(is_present.then_some(item));
+                continue;
+            }
+            let file = song.file.unwrap_or_default();
+            let is_current = folder.root.clone().run(Lane::Serve, move |root| {
+                root.open(stamp::path(&file.path))
+                    .is_ok_and(|(_, stat)| stamp::is_current(&file, &stat))
+            });
+            items.extend(is_current.await?.then_some(item));
+        }
+        Ok(SourceItems { items })
+    }
+
+    pub(super) fn locate_here(
+        &self,
+        state: &Shard,
+        item: ItemId,
+    ) -> Result<(&Folder, ItemDetails), ApiError> {
+        let (source, _, song) = locate(state, item)?;
+        Ok((self.folder_of(source).ok_or_else(not_responding)?, song))
+    }
+}
+
+/// An item's source and the node that reads it, if its file can be read now.
+pub(super) fn locate(state: &Shard, id: ItemId) -> Result<(SourceId, u64, ItemDetails), ApiError> {
+    let item = state.library().item(id).filter(|item| !item.is_hidden);
+    let item = item.ok_or_else(|| Rejection::item_unknown(&id))?;
+    let (song, source) = (item.details(), item.source.filter(|_| !item.is_missing));
+    match source.and_then(|id| Some((id, state.library().source(id)?))) {
+        Some((id, source)) if source.is_online => Ok((id, source.node, song)),
+        Some((_, source)) if source.is_dropped => Err(unavailable(format!(
+            "'{}' has no copy, and is in the dropped folder '{}'; start with that folder again",
+            song.title, source.name
+        ))),
+        Some((_, source)) => Err(unavailable(format!(
+            "the source '{}' is offline, and '{}' has no copy; try again when it is back",
+            source.name, song.title
+        ))),
+        None => Err(unplayable(&song, "its file is missing or damaged")),
+    }
+}
+
+fn unavailable(reason: impl ToString) -> ApiError {
+    ApiError::Unavailable(reason.to_string())
+}
+
+fn spreading() -> ApiError {
+    unavailable("the song is still being copied to the nodes; try again in a moment")
+}
+
+fn unplayable(song: &ItemDetails, reason: &str) -> ApiError {
+    let message = format!("'{}' can't be played: {reason}", song.title);
+    Rejection::other(ErrorCode::UnsupportedSong, message).into()
+}

@@ -1,0 +1,188 @@
+//! Covers and their thumbnails. They stay out of the log: they come from the source on demand, or from a song's copy.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::command::Rejection;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::TrackId;
+use jam_proto::library::{Item, ItemId, SourceId};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::ItemFile;
+use jam_proto::wire::peer::v1::SourceItem;
+use jam_proto::wire::v1::CoverReply;
+use jam_songs::blobs::Blobs;
+use lru::LruCache;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+use super::copy::locate;
+use super::folder::Folder;
+use super::peers::answer;
+use super::prepare::read_cover;
+use super::root::{Lane, not_responding};
+use super::{Sources, lock, stamp};
+use crate::library::details::hash;
+
+/// Sizes are rounded up to these, so that callers share thumbnails. Above them, and for 0, the picture is sent as it is.
+const SIDES: [u32; 5] = [64, 128, 256, 512, 1024];
+const CACHE_BYTES: usize = 16 << 20;
+/// Decoding the largest picture takes 100 MB.
+const MADE_AT_ONCE: usize = 2;
+const TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The hash of a picture's origin, and the side of the thumbnail.
+type Key = (u64, u32);
+
+pub(super) struct Thumbnails {
+    /// With the sum of their sizes.
+    cache: Mutex<(LruCache<Key, CoverReply>, usize)>,
+    from_folders: Arc<Semaphore>,
+    /// Separate, so that a hung folder blocks no cover of a copy.
+    from_copies: Arc<Semaphore>,
+}
+
+impl Default for Thumbnails {
+    fn default() -> Self {
+        let [from_folders, from_copies] = [(); 2].map(|()| Arc::new(Semaphore::new(MADE_AT_ONCE)));
+        Self { cache: Mutex::new((LruCache::unbounded(), 0)), from_folders, from_copies }
+    }
+}
+
+impl Thumbnails {
+    async fn cached(
+        &self,
+        key: Key,
+        make: impl Future<Output = Result<CoverReply, ApiError>>,
+    ) -> Result<CoverReply, ApiError> {
+        if let Some(cover) = lock(&self.cache).0.get(&key) {
+            return Ok(cover.clone());
+        }
+        let cover = timeout(TIMEOUT, make).await.map_err(|_| not_responding())??;
+        let (cache, bytes) = &mut *lock(&self.cache);
+        *bytes += cover.data.len();
+        *bytes -= cache.put(key, cover.clone()).map_or(0, |old| old.data.len());
+        while *bytes > CACHE_BYTES
+            && let Some((_, old)) = cache.pop_lru()
+        {
+            *bytes -= old.data.len();
+        }
+        Ok(cover)
+    }
+}
+
+impl Sources {
+    /// The source's picture is preferred, since it may be newer than the copy's.
+    pub async fn cover_of_item(
+        &self,
+        state: &Shard,
+        item: &Item,
+        size: u32,
+    ) -> Result<CoverReply, ApiError> {
+        if !item.details().has_cover {
+            return Err(no_cover());
+        }
+        match (self.cover_from_source(state, item.id, side(size)).await, item.track) {
+            (Err(_), Some(track)) => self.cover_of_track(state, track, size).await,
+            (Err(_), None) if item.is_missing => Err(no_cover()),
+            (cover, _) => cover,
+        }
+    }
+
+    pub async fn cover_of_track(
+        &self,
+        state: &Shard,
+        track: TrackId,
+        size: u32,
+    ) -> Result<CoverReply, ApiError> {
+        let blob =
+            state.track(&track).and_then(|it| Blobs::derived(it, "cover")).ok_or_else(no_cover)?;
+        let (key, side) = ((hash(&[&blob.0]), side(size)), side(size));
+        let not_here =
+            || ApiError::Unavailable("this node does not have the cover yet; try again".to_owned());
+        let make = async {
+            let permit = self.thumbnails.from_copies.clone().acquire_owned().await;
+            let file = self.blobs.file(&blob).await.ok_or_else(not_here)?;
+            let read = self.changes.compute(move || {
+                let _permit = permit;
+                let mut picture = vec![0; file.len().map_err(|_| not_here())? as usize];
+                file.read_exact_at(&mut picture, 0).map_err(|_| not_here())?;
+                scaled(picture.into(), side).ok_or_else(no_cover)
+            });
+            read.await?
+        };
+        self.thumbnails.cached(key, make).await
+    }
+
+    async fn cover_from_source(
+        &self,
+        state: &Shard,
+        item: ItemId,
+        side: u32,
+    ) -> Result<CoverReply, ApiError> {
+        let (source, node, song) = locate(state, item)?;
+        if node == self.changes.group.place() {
+            return self.cover_here(item, side).await;
+        }
+        let fetch = async {
+            let (mut client, request) = self.call(node, SourceItem { item: item.0, size: side })?;
+            answer(node, TIMEOUT, client.read_cover(request)).await
+        };
+        self.thumbnails.cached(key(source, &song.file.unwrap_or_default(), side), fetch).await
+    }
+
+    pub(super) async fn cover_here(&self, item: ItemId, side: u32) -> Result<CoverReply, ApiError> {
+        let (source, _, song) = self.changes.group.read(|state| locate(state, item))?;
+        let folder = self.folder_of(source).ok_or_else(not_responding)?;
+        let file = song.file.unwrap_or_default();
+        let key = key(source, &file, side);
+        let make = async {
+            let _permit = self.thumbnails.from_folders.acquire().await;
+            let read = self.read_scaled(folder, file, side);
+            // The songs of an album share a picture, so another request may have made it meanwhile.
+            self.thumbnails.cached(key, async { read.await?.ok_or_else(no_cover) }).await
+        };
+        self.thumbnails.cached(key, make).await
+    }
+
+    async fn read_scaled(
+        &self,
+        folder: &Folder,
+        file: ItemFile,
+        side: u32,
+    ) -> Result<Option<CoverReply>, ApiError> {
+        let root = folder.root.clone();
+        let Some(server) = &folder.server else {
+            return root
+                .run(Lane::Serve, move |root| scaled(read_cover(root, &file).ok()??.bytes, side))
+                .await;
+        };
+        let cover = Box::pin(self.remote_cover(server, &file)).await;
+        root.run(Lane::Serve, move |_| scaled(cover?.bytes, side)).await
+    }
+}
+
+fn key(source: SourceId, song: &ItemFile, side: u32) -> Key {
+    let (path, stamp) = match song.cover_path.is_empty() {
+        true => (&song.path, song.stamp),
+        false => (&song.cover_path, stamp::companions(song).into()),
+    };
+    (hash(&[&source.0.to_le_bytes(), path, &stamp.to_le_bytes()]), side)
+}
+
+fn side(size: u32) -> u32 {
+    SIDES.into_iter().find(|side| (1..=*side).contains(&size)).unwrap_or(0)
+}
+
+fn scaled(picture: Box<[u8]>, side: u32) -> Option<CoverReply> {
+    let data = if side == 0 { picture } else { jam_media::thumbnail(&picture, side)? };
+    Some(CoverReply {
+        media_type: jam_media::picture_type(&data)?.to_owned(),
+        data: data.into_vec(),
+    })
+}
+
+fn no_cover() -> ApiError {
+    Rejection::other(ErrorCode::ItemUnknown, "this song has no cover that can be read").into()
+}

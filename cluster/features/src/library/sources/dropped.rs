@@ -1,0 +1,127 @@
+//! Sources that no folder stands behind any more.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::task::poll;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::{Source, SourceId};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::SetSource;
+use jam_proto::wire::log::v1::folder_change::Kind;
+use jam_proto::wire::log::v1::log_entry::Op;
+use tokio::time::{Instant, sleep};
+
+use super::Sources;
+use super::batch::folder_change;
+use super::claim::set_source;
+use super::folder::Folder;
+use super::monitor::{INTERVAL, RETRY_FIRST};
+
+/// An upgraded cluster raises its feature level within a second or two, unless a member holds it back.
+const UPGRADE_TIMEOUT: Duration = Duration::from_secs(5);
+
+impl Sources {
+    /// Also scans again when a source becomes absent, since its songs may be in another folder.
+    pub(super) async fn watch_unconfigured(&self) {
+        let mut known = BTreeSet::new();
+        loop {
+            poll::pause(INTERVAL).await;
+            if let Err(error) = self.drop_unconfigured().await {
+                tracing::debug!(%error, "could not mark a source as dropped");
+            }
+            let absent = self.absent_sources(&self.changes.group.read(Shard::clone));
+            if !absent.is_subset(&known) {
+                self.folders.iter().filter(|it| it.server.is_none()).for_each(Folder::request_scan);
+            }
+            known = absent;
+        }
+    }
+
+    /// Drops the sources that this node read before it was restarted without their flags.
+    pub async fn drop_unconfigured(&self) -> Result<(), ApiError> {
+        self.await_upgrade().await?;
+        if self.drops(&self.changes.group.read(Shard::clone)).is_empty() {
+            return Ok(());
+        }
+        for drop in self.drops(&self.changes.current().await?) {
+            self.changes.propose(drop).await?;
+        }
+        Ok(())
+    }
+
+    /// At the old level, a folder that was renamed during the upgrade would be indexed without its restriction.
+    async fn await_upgrade(&self) -> Result<(), ApiError> {
+        let group = &self.changes.group;
+        let is_unread = |it: &Source| it.node == group.place() && self.reader_of(it).is_none();
+        let is_early = |state: &Shard| {
+            state.level() < FeatureLevel::HOUSEHOLD
+                && state.library().sources().any(|(_, source)| is_unread(source))
+        };
+        while group.read(is_early)
+            && self.upgrade_deadline.get().is_none_or(|at| Instant::now() < *at)
+        {
+            self.changes.current().await?;
+            self.upgrade_deadline.get_or_init(|| Instant::now() + UPGRADE_TIMEOUT);
+            sleep(RETRY_FIRST).await;
+        }
+        Ok(())
+    }
+
+    fn drops(&self, state: &Shard) -> Vec<Op> {
+        let node = self.changes.group.place();
+        let sources = || state.library().sources().map(|(_, source)| source);
+        // A cluster that was recovered on a friend's machine gives it the founder's node id. Nobody has dropped the founder's folders.
+        let had_other_id = self.folders.iter().any(|folder| {
+            let mut same = sources().filter(|it| it.is_restored && folder.reads(it));
+            same.next().is_some_and(|it| it.node != node && it.location == folder.location)
+        });
+        let unread = sources().filter(|it| it.node == node && self.reader_of(it).is_none());
+        let drop = |source: &Source| {
+            let name = source.name.clone();
+            if state.level() < FeatureLevel::HOUSEHOLD {
+                source.is_online.then(|| set_source(&name, node, node, false))
+            } else if source.is_dropped || source.is_restored && self.folders.is_empty() {
+                None
+            } else if source.is_restored && had_other_id {
+                Some(set_source(&name, node, 0, false))
+            } else {
+                let set = SetSource { name, node, online: false, if_node: Some(node) };
+                Some(folder_change(None, Kind::Drop(set)))
+            }
+        };
+        unread.filter_map(drop).collect()
+    }
+
+    /// The folder of one of this node's sources, also while that is offline.
+    pub(super) fn reader_of(&self, source: &Source) -> Option<&Folder> {
+        let is_own = source.node == self.changes.group.place();
+        self.folders.iter().find(|folder| is_own && folder.reads(source))
+    }
+
+    /// The sources that were dropped or forgotten, or whose node has left the cluster. Their songs may turn up in any folder.
+    pub(super) fn absent_sources(&self, state: &Shard) -> BTreeSet<SourceId> {
+        if state.level() < FeatureLevel::HOUSEHOLD {
+            return BTreeSet::new();
+        }
+        let members = self.changes.group.status().members;
+        let has_left = |node| !members.is_empty() && members.iter().all(|it| it.place != node);
+        let absent = state.library().all_sources().filter(|(_, it)| {
+            !it.is_online && self.reader_of(it).is_none() && (it.is_dropped || has_left(it.node))
+        });
+        absent.map(|(id, _)| id).collect()
+    }
+
+    /// Whether a running scan of this node may still find songs of a dropped source. With `only_renamed`, it must be of a folder that
+    /// was recognized as one.
+    pub fn may_find_dropped(&self, state: &Shard, only_renamed: bool) -> bool {
+        let source = |id: Option<SourceId>| state.library().source(id?);
+        self.folders.iter().any(|folder| {
+            let scan = folder.state.borrow();
+            let earlier = source(scan.active).and_then(|it| source(it.predecessor));
+            let is_renamed = earlier.is_some_and(|it| it.is_dropped && !it.is_forgotten);
+            scan.answered == 0 && (is_renamed || !only_renamed)
+        })
+    }
+}

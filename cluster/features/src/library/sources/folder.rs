@@ -1,0 +1,143 @@
+//! One of this node's music folders, and what is known about it outside the log.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_files::names;
+use jam_proto::library::{Source, SourceId};
+use jam_proto::wire::v1::{SkippedFile, SourceStatus};
+use jam_subsonic::client::{Account, Client};
+use jam_world::World;
+use tokio::sync::{Notify, watch};
+use tokio::time::timeout;
+
+use super::notifications::Notifications;
+use super::root::Root;
+use crate::library::details::hash;
+
+/// A status lists this many skipped files of a source, and counts the rest.
+const SKIPPED_LISTED_MAX: usize = 1000;
+
+/// A `--music` or `--subsonic` flag.
+#[derive(Clone, Debug, Default)]
+pub struct MusicFolder {
+    pub name: String,
+    /// The operator chose the name, so it means the same folder on every node.
+    pub has_chosen_name: bool,
+    /// Empty for a server.
+    pub path: PathBuf,
+    pub server: Option<Account>,
+    pub scan_every: Duration,
+    /// Of the whole library.
+    pub items_max: usize,
+}
+
+pub(super) struct Folder {
+    pub settings: MusicFolder,
+    /// As [`Source::location`].
+    pub location: u64,
+    pub root: Arc<Root>,
+    /// With one, `root` has no files.
+    pub server: Option<Client>,
+    pub notifications: Arc<Notifications>,
+    pub state: watch::Sender<State>,
+    pub probe_now: Notify,
+}
+
+#[derive(Default)]
+pub(super) struct State {
+    /// Its source, while that is online and this node reads it.
+    pub active: Option<SourceId>,
+    /// Requests for scans are numbered, and a scan answers all that came before it began.
+    pub requested: u64,
+    pub answered: u64,
+    pub offline_reason: String,
+    pub scan_problem: String,
+    pub files_seen: u32,
+    pub scanned_unix: i64,
+    pub unindexed: Arc<BTreeMap<PathBuf, Unindexed>>,
+}
+
+/// A file or folder that gave no item.
+#[derive(Clone)]
+pub(super) struct Unindexed {
+    /// It is not read again while it has this stamp. `None`: the next scan tries again.
+    pub stamp: Option<u64>,
+    /// `None`: nothing is wrong with it, as with a cue sheet.
+    pub reason: Option<String>,
+}
+
+impl Folder {
+    pub fn new(world: &World, settings: &MusicFolder, data: &Path) -> Self {
+        let path: PathBuf = settings.path.components().collect();
+        Self {
+            location: hash(&[path.as_os_str().as_encoded_bytes()]),
+            settings: settings.clone(),
+            root: Arc::new(Root::new(world, &settings.path, data)),
+            server: settings.server.clone().map(|account| Client::new(account, rand::random())),
+            notifications: Arc::new(Notifications::new(world)),
+            state: watch::Sender::new(State { requested: 1, ..State::default() }),
+            probe_now: Notify::new(),
+        }
+    }
+
+    /// Whether a source has this folder's name, with or without `@` and a number.
+    pub fn is_named(&self, source: &str) -> bool {
+        source.split('@').next() == Some(&self.settings.name)
+    }
+
+    /// Whether a source of this node is this folder. A default name does not prove that: it may have been another `Music`.
+    pub fn reads(&self, source: &Source) -> bool {
+        let is_chosen = self.settings.has_chosen_name && source.name == self.settings.name;
+        is_chosen || self.is_named(&source.name) && [0, self.location].contains(&source.location)
+    }
+
+    pub fn request_scan(&self) {
+        self.state.send_modify(|state| state.requested += 1);
+        self.probe_now.notify_one();
+    }
+
+    /// Returns when a scan that began after this call has ended, or the folder is offline.
+    pub async fn rescan(&self) {
+        self.request_scan();
+        let request = self.state.borrow().requested;
+        self.until(move |state| state.answered >= request).await;
+    }
+
+    pub async fn until(&self, holds: impl FnMut(&State) -> bool) {
+        // It can't fail: `self` has the sender.
+        let _ = self.state.subscribe().wait_for(holds).await;
+    }
+
+    /// Requests a scan after each change that the system reports, and otherwise at intervals.
+    pub async fn schedule(&self) {
+        loop {
+            let _ = timeout(self.settings.scan_every, self.notifications.changed()).await;
+            self.rescan().await;
+        }
+    }
+
+    /// The part of a source's status that only its node knows.
+    pub fn report(&self, with_files: bool) -> SourceStatus {
+        let state = self.state.borrow();
+        let skipped =
+            state.unindexed.iter().filter_map(|(path, it)| Some((path, it.reason.as_ref()?)));
+        let listed = skipped.clone().take(if with_files { SKIPPED_LISTED_MAX } else { 0 });
+        let listed = listed.map(|(path, reason)| SkippedFile {
+            path: names::display(path.as_os_str()),
+            reason: reason.clone(),
+        });
+        SourceStatus {
+            name: self.settings.name.clone(),
+            scanning: state.answered < state.requested,
+            files_seen: state.files_seen,
+            scanned_unix: state.scanned_unix,
+            problem: state.active.map_or(&state.offline_reason, |_| &state.scan_problem).clone(),
+            skipped: skipped.count() as u32,
+            skipped_files: listed.collect(),
+            ..SourceStatus::default()
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Keeps each source's replicated `online` true: its node probes the folder, and the leader watches that node.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use jam_engine::group::shard::Group;
+use jam_engine::task::poll;
+use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_proto::library::Source;
+use jam_proto::wire::log::v1::log_entry::Op;
+use tokio::time::{sleep, timeout, timeout_at};
+
+use super::Sources;
+use super::claim::{Claim, Role, set_source};
+use super::folder::Folder;
+
+pub(super) const INTERVAL: Duration = Duration::from_secs(1);
+/// While a new cluster raises its feature level, the first songs should not wait for a whole interval.
+pub(super) const RETRY_FIRST: Duration = Duration::from_millis(25);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A new leader has heard of nobody yet, so one silent round proves nothing.
+const SILENT_ROUNDS: u32 = 3;
+
+impl Sources {
+    pub(super) async fn monitor(&self, folder: &Folder) {
+        let (mut claim, mut witness, mut pause) = (Claim::default(), None, RETRY_FIRST);
+        // A probe that hangs is awaited again, so there is never a second one.
+        let mut hanging = None;
+        loop {
+            let request = folder.state.borrow().requested;
+            let (root, before) = (folder.root.clone(), witness.clone());
+            let probe = self.changes.compute(move || root.probe(before));
+            let mut probe = hanging.take().unwrap_or(probe.boxed());
+            let probed = match timeout(PROBE_TIMEOUT, &mut probe).await {
+                Ok(probed) => probed.unwrap_or_else(|error| Err(error.to_string())),
+                Err(_) => {
+                    hanging = Some(probe);
+                    Err("the folder does not respond; check its disk or mount".to_owned())
+                }
+            };
+            let before = std::mem::replace(&mut witness, probed.clone().ok());
+            if before.is_some() && before != witness {
+                // Something may have been mounted over it, or unmounted.
+                folder.state.send_modify(|state| state.requested += 1);
+            }
+            match claim.update(self, folder, probed.is_ok()).await {
+                Ok(role) => publish(folder, role, probed.err(), request),
+                Err(error) => folder.state.send_modify(|it| it.offline_reason = error.to_string()),
+            }
+            let due = if pause < INTERVAL { sleep(pause) } else { poll::pause(INTERVAL) };
+            let _ = timeout_at(due.deadline(), folder.probe_now.notified()).await;
+            pause = (pause * 5 / 4).min(INTERVAL);
+        }
+    }
+}
+
+/// `request` is the last request for a scan before the probe.
+pub(super) fn publish(folder: &Folder, role: Role, problem: Option<String>, request: u64) {
+    let active =
+        if let (Role::Reader(source), None) = (role, &problem) { Some(source) } else { None };
+    folder.state.send_modify(|state| {
+        if let Some(problem) = problem.as_ref().filter(|it| **it != state.offline_reason) {
+            match folder.server {
+                Some(_) => tracing::warn!(source = folder.settings.name, "a source is offline: {problem}"),
+                None => tracing::warn!(path = %folder.settings.path.display(), "a music folder is offline: {problem}"),
+            }
+        }
+        if active.is_some() && active != state.active {
+            state.requested += 1;
+        } else if active.is_none() && role != Role::Undecided {
+            state.answered = state.answered.max(request);
+        }
+        (state.active, state.offline_reason) = (active, problem.unwrap_or_default());
+    });
+}
+
+/// Marks the sources of dead and removed nodes offline.
+#[derive(Default)]
+pub struct MarkSourcesOffline {
+    /// By the source's name.
+    silent_rounds: BTreeMap<String, u32>,
+}
+
+impl Job for MarkSourcesOffline {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        INTERVAL
+    }
+
+    async fn run(&mut self, Leader { group, .. }: &Leader) {
+        let (members, before) = (group.status().members, std::mem::take(&mut self.silent_rounds));
+        for source in online(group) {
+            if members.iter().any(|it| it.place == source.node && it.alive != Some(false)) {
+                continue;
+            }
+            let rounds = before.get(&source.name).map_or(1, |rounds| rounds + 1);
+            if rounds >= SILENT_ROUNDS {
+                match group.propose(set_offline(&source), INTERVAL).await {
+                    Ok(_) => tracing::warn!(
+                        source = source.name,
+                        node = source.node,
+                        "a source is offline: its node does not answer"
+                    ),
+                    Err(error) => tracing::debug!(%error, "could not mark a source offline"),
+                }
+            }
+            self.silent_rounds.insert(source.name, rounds);
+        }
+    }
+}
+
+fn online(group: &Group) -> Vec<Source> {
+    group.read(|state| {
+        state.library().sources().map(|(_, it)| it).filter(|it| it.is_online).cloned().collect()
+    })
+}
+
+fn set_offline(source: &Source) -> Op {
+    set_source(&source.name, source.node, source.node, false)
+}

@@ -1,0 +1,126 @@
+//! Calls to the node that reads a source, and that node's answers. The calling node has checked who may ask.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::net::peers;
+use jam_link::{ChannelPool, KeepAlive};
+use jam_proto::error_code::ErrorCode;
+use jam_proto::library::ItemId;
+use jam_proto::wire::peer::v1::source_files_client::SourceFilesClient;
+use jam_proto::wire::peer::v1::source_files_server::{SourceFiles, SourceFilesServer};
+use jam_proto::wire::peer::v1::{
+    CopiedItem, ScanReportRequest, ScanReports, SoundChunk, SoundRequest, SourceItem, SourceItems,
+};
+use jam_proto::wire::v1::{CoverReply, SongLyrics};
+use jam_world::World;
+use tokio::time::timeout;
+use tonic::transport::Channel;
+use tonic::{Request, Response, Status};
+
+use super::Sources;
+
+const KEEP_ALIVE: KeepAlive = KeepAlive::millis(1000, 2000);
+
+/// Connections of their own, so that no command waits behind a cover.
+pub(super) fn channels(world: &World) -> ChannelPool {
+    ChannelPool::new(world, peers::options(KEEP_ALIVE))
+}
+
+impl Sources {
+    pub fn peer_service(self: &Arc<Self>) -> SourceFilesServer<Service> {
+        SourceFilesServer::new(Service(self.clone()))
+    }
+
+    /// A client for the node with this `--id`, and a signed request to it.
+    pub(super) fn call<T>(
+        &self,
+        node: u64,
+        message: T,
+    ) -> Result<(SourceFilesClient<Channel>, Request<T>), ApiError> {
+        let members = self.changes.group.status().members.into_iter();
+        let member = members.filter(|it| it.place == node).max_by_key(|it| it.id);
+        let member = member.ok_or_else(|| silent(node))?;
+        let mut request = self.changes.forwarder.links().request(message);
+        self.changes.group.sign(member.id, request.metadata_mut()).map_err(|_| silent(node))?;
+        let channel = self.channels.to(&peers::parse(&member.addresses.peers)?, ());
+        Ok((SourceFilesClient::new(channel), request))
+    }
+}
+
+/// Waits for the answer to a call. Only a verdict about the song is final; any other failure may pass.
+pub(super) async fn answer<T>(
+    node: u64,
+    within: Duration,
+    call: impl Future<Output = Result<Response<T>, Status>>,
+) -> Result<T, ApiError> {
+    let answer = timeout(within, call).await.map_err(|_| silent(node))?;
+    answer.map(Response::into_inner).map_err(|status| match ErrorCode::of(&status) {
+        Some(ErrorCode::UnsupportedSong | ErrorCode::ItemUnknown) => peers::judge(&status),
+        Some(_) => ApiError::Unavailable(status.message().to_owned()),
+        None => silent(node),
+    })
+}
+
+fn silent(node: u64) -> ApiError {
+    ApiError::Unavailable(format!(
+        "node {node}, which has the music folder, does not answer; try again when it is back"
+    ))
+}
+
+pub struct Service(Arc<Sources>);
+
+impl Service {
+    fn admit<T>(&self, request: Request<T>) -> Result<T, Status> {
+        self.0.changes.group.admit(request.metadata())?;
+        Ok(request.into_inner())
+    }
+}
+
+#[tonic::async_trait]
+impl SourceFiles for Service {
+    async fn copy_item(
+        &self,
+        request: Request<SourceItem>,
+    ) -> Result<Response<CopiedItem>, Status> {
+        let track = self.0.copy_here(ItemId(self.admit(request)?.item)).await?;
+        Ok(Response::new(CopiedItem { track: track.to_wire().into() }))
+    }
+
+    async fn read_sound(
+        &self,
+        request: Request<SoundRequest>,
+    ) -> Result<Response<SoundChunk>, Status> {
+        Ok(Response::new(self.0.read_sound_here(self.admit(request)?).await?))
+    }
+
+    async fn verify_items(
+        &self,
+        request: Request<SourceItems>,
+    ) -> Result<Response<SourceItems>, Status> {
+        Ok(Response::new(self.0.verify_here(self.admit(request)?).await?))
+    }
+
+    async fn read_cover(
+        &self,
+        request: Request<SourceItem>,
+    ) -> Result<Response<CoverReply>, Status> {
+        let SourceItem { item, size } = self.admit(request)?;
+        Ok(Response::new(self.0.cover_here(ItemId(item), size).await?))
+    }
+
+    async fn read_lyrics(
+        &self,
+        request: Request<SourceItem>,
+    ) -> Result<Response<SongLyrics>, Status> {
+        Ok(Response::new(self.0.lyrics_here(ItemId(self.admit(request)?.item)).await?))
+    }
+
+    async fn report_scans(
+        &self,
+        request: Request<ScanReportRequest>,
+    ) -> Result<Response<ScanReports>, Status> {
+        Ok(Response::new(ScanReports { sources: self.0.reports_here(&self.admit(request)?) }))
+    }
+}

@@ -1,0 +1,250 @@
+//! Answers reads of the songs that this node has, with bounded work. A song stays open between its reads.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::command::Rejection;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{ContentHash, TrackId};
+use jam_proto::library::{ItemId, SourceId};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::ItemDetails;
+use jam_proto::wire::peer::v1::{SoundChunk, SoundRequest};
+use prost::Message;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::encoder::Form;
+use super::opened::Opened;
+use crate::library::details::hash;
+use crate::library::sources::folder::Folder;
+use crate::library::sources::prepare::{Failure, extract};
+use crate::library::sources::root::Lane;
+use crate::library::sources::{Sources, lock, stamp};
+
+/// A caller waits this long. A conversion goes on, and the next call finds its result.
+pub(super) const WAIT: Duration = Duration::from_secs(30);
+const OPEN_MAX: usize = 64;
+const KEPT_OPEN: Duration = Duration::from_secs(60);
+/// Some players read the end of a file first.
+const KEPT_OPEN_AFTER_END: Duration = Duration::from_secs(5);
+const READS_MAX: usize = 256;
+/// These two leave some of a folder's threads to the songs that rooms wait for.
+const OPENING_MAX: usize = 3;
+const ENCODING_MAX: usize = 2;
+
+type Slot = Arc<tokio::sync::Mutex<Option<Opened>>>;
+
+#[derive(Default)]
+pub(crate) struct OpenSounds {
+    /// By [`Origin::key`], with the time at which each is closed.
+    slots: Mutex<BTreeMap<u64, (Instant, Slot)>>,
+    /// For each source and for copies, so that a hung mount delays only its own songs.
+    limits: Mutex<BTreeMap<Option<SourceId>, Arc<Limits>>>,
+}
+
+struct Limits {
+    reads: Semaphore,
+    opening: Semaphore,
+    encoding: Semaphore,
+}
+
+#[derive(Clone, Copy)]
+enum Origin<'a> {
+    Copy(TrackId),
+    Source(&'a Folder, &'a ItemDetails),
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        let [reads, opening, encoding] = [READS_MAX, OPENING_MAX, ENCODING_MAX].map(Semaphore::new);
+        Self { reads, opening, encoding }
+    }
+}
+
+impl Origin<'_> {
+    /// Changes whenever the bytes do.
+    fn key(self) -> u64 {
+        match self {
+            Self::Copy(track) => hash(&[&track.0]),
+            Self::Source(folder, song) => {
+                hash(&[folder.settings.name.as_bytes(), &song.encode_to_vec()])
+            }
+        }
+    }
+}
+
+impl OpenSounds {
+    fn keep(&self, key: u64, time: Duration) -> Slot {
+        let (mut slots, until) = (lock(&self.slots), Instant::now() + time);
+        let entry = slots.entry(key).or_insert_with(|| (until, Slot::default()));
+        entry.0 = until;
+        entry.1.clone()
+    }
+
+    /// Removes songs that nobody is reading, if they have expired or are too many.
+    fn take_unused(&self) -> Vec<(Instant, Slot)> {
+        let mut slots = lock(&self.slots);
+        let idle = slots.iter().filter(|(_, entry)| Arc::strong_count(&entry.1) == 1);
+        let mut idle: Vec<(Instant, u64)> = idle.map(|(key, entry)| (entry.0, *key)).collect();
+        idle.sort_unstable();
+        let now = Instant::now();
+        let expired = idle.partition_point(|it| it.0 <= now);
+        idle.truncate(expired.max(slots.len().saturating_sub(OPEN_MAX)));
+        idle.iter().filter_map(|it| slots.remove(&it.1)).collect()
+    }
+}
+
+impl Sources {
+    /// Closes the songs that are no longer read, for as long as it is polled.
+    pub async fn close_idle_sounds(self: Arc<Self>) {
+        loop {
+            sleep(KEPT_OPEN_AFTER_END).await;
+            self.close_unused();
+        }
+    }
+
+    fn close_unused(&self) {
+        let (unused, world) = (self.sounds.take_unused(), self.changes.world.clone());
+        if !unused.is_empty() {
+            tokio::spawn(async move { world.blocking(move || drop(unused)).await });
+        }
+    }
+
+    pub async fn read_sound_here(
+        self: &Arc<Self>,
+        request: SoundRequest,
+    ) -> Result<SoundChunk, ApiError> {
+        let this = self.clone();
+        // The task holds its permits until its thread is done, also if the caller has given up.
+        let read = tokio::spawn(async move { this.locate_and_read(request).await });
+        let slow = "the song is still being read from its source; try again in a moment";
+        let ended =
+            timeout(WAIT, read).await.map_err(|_| ApiError::Unavailable(slow.to_owned()))?;
+        ended.map_err(|error| ApiError::Unavailable(error.to_string()))?
+    }
+
+    async fn locate_and_read(&self, request: SoundRequest) -> Result<SoundChunk, ApiError> {
+        let item = ItemId(request.item);
+        let source = self.changes.group.read(|state| state.library().item(item)?.source);
+        let limits = lock(&self.sounds.limits).entry(source).or_default().clone();
+        let busy = "too many songs are being streamed; try again in a moment";
+        let _read =
+            limits.reads.try_acquire().map_err(|_| ApiError::Unavailable(busy.to_owned()))?;
+        if !request.track.is_empty() {
+            let copy = Origin::Copy(TrackId::from_wire(&request.track)?);
+            return self.read_chunk(copy, &limits, &request).await.map_err(explain);
+        }
+        // A file that was retagged or moved since the last scan is found by another scan.
+        for _ in 0..2 {
+            let (folder, song) = self.locate_here(&self.changes.group.read(Shard::clone), item)?;
+            match self.read_chunk(Origin::Source(folder, &song), &limits, &request).await {
+                Err(Failure::Changed) => folder.rescan().await,
+                read => return read.map_err(explain),
+            }
+        }
+        Err(changing())
+    }
+
+    async fn read_chunk(
+        &self,
+        origin: Origin<'_>,
+        limits: &Limits,
+        request: &SoundRequest,
+    ) -> Result<SoundChunk, Failure> {
+        let key = origin.key();
+        let mut slot = self.sounds.keep(key, KEPT_OPEN).lock_owned().await;
+        let opened = match slot.take() {
+            Some(opened) => opened,
+            None => {
+                self.close_unused();
+                let _opening = limits.opening.acquire().await;
+                self.open_file(origin).await?
+            }
+        };
+        let _encoding =
+            if Form::of(request).is_none() { None } else { limits.encoding.acquire().await.ok() };
+        let (opened, chunk) = self.read_opened(origin, opened, request.clone()).await?;
+        *slot = Some(opened);
+        let is_at_end = chunk.total.saturating_sub(request.offset) <= chunk.data.len() as u64;
+        self.sounds.keep(key, if is_at_end { KEPT_OPEN_AFTER_END } else { KEPT_OPEN });
+        Ok(SoundChunk { tag: self.sound_tag(key, request), ..chunk })
+    }
+
+    async fn open_file(&self, origin: Origin<'_>) -> Result<Opened, Failure> {
+        let opened = match origin {
+            Origin::Copy(track) => {
+                let codec = self.changes.group.read(|it| Some(it.track(&track)?.codec.clone()));
+                let blob: ContentHash = track.into();
+                let Some((file, codec)) = self.blobs.file(&blob).await.zip(codec) else {
+                    return Err(temporary("the song's copy has not arrived yet; try again"));
+                };
+                self.changes.compute(move || Opened::new((file, None), &codec)).await
+            }
+            Origin::Source(folder @ Folder { server: Some(server), .. }, song) => {
+                let download = Box::pin(self.download(folder, server, song)).await?;
+                let (files, codec) = ((download.file, download.scratch), song.codec.clone());
+                self.changes.compute(move || Opened::new(files, &codec)).await
+            }
+            Origin::Source(folder, song) => {
+                let (blobs, song) = (self.blobs.clone(), song.clone());
+                let open = folder.root.clone().run(Lane::Serve, move |root| {
+                    Opened::new(extract(root, &blobs, &song)?, &song.codec)
+                });
+                open.await
+            }
+        };
+        opened.map_err(temporary)?
+    }
+
+    async fn read_opened(
+        &self,
+        origin: Origin<'_>,
+        mut opened: Opened,
+        request: SoundRequest,
+    ) -> Result<(Opened, SoundChunk), Failure> {
+        let read = move || opened.read(&request).map(|chunk| (opened, chunk));
+        let Origin::Source(folder, song) = origin else {
+            return self.changes.compute(read).await.map_err(temporary)?;
+        };
+        let indexed = song.file.clone().unwrap_or_default();
+        let checked = folder.root.clone().run(Lane::Serve, move |root| {
+            let result = read();
+            // A tagger may have rewritten the open file.
+            match root.open(stamp::path(&indexed.path)) {
+                Ok((_, stat)) if !stamp::is_current(&indexed, &stat) => Err(Failure::Changed),
+                _ => result,
+            }
+        });
+        checked.await.map_err(temporary)?
+    }
+
+    /// Another processor or release may encode the same song to other bytes.
+    fn sound_tag(&self, key: u64, request: &SoundRequest) -> u64 {
+        let Some(form) = Form::of(request) else { return key };
+        let (node, version) = (self.changes.group.place(), env!("CARGO_PKG_VERSION"));
+        let form = format!("{key} {form:?} {node} {version}");
+        hash(&[form.as_bytes()])
+    }
+}
+
+fn temporary(reason: impl ToString) -> Failure {
+    Failure::Temporary(reason.to_string())
+}
+
+pub(super) fn changing() -> ApiError {
+    ApiError::Unavailable("the song's file is being changed; try again in a moment".to_owned())
+}
+
+fn explain(failure: Failure) -> ApiError {
+    match failure {
+        Failure::Changed => changing(),
+        Failure::Temporary(reason) => ApiError::Unavailable(reason),
+        Failure::Unplayable(reason) => {
+            let message = format!("this song can't be played: {reason}");
+            Rejection::other(ErrorCode::UnsupportedSong, message).into()
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! Brings a source's items up to date with its server.
+//!
+//! A song is marked missing only after two complete listings lack it, and never because the server lists nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::take;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::library::{DETAILS_BYTES_MAX, Item, ItemId, Library, SourceId};
+use jam_proto::wire::log::v1::ItemDetails;
+use jam_subsonic::client::{Client, Error, Listing, Song};
+use prost::Message;
+use tokio::time::{sleep, timeout};
+
+use super::{entry, playlists};
+use crate::library::changes::Changes;
+use crate::library::details::albums;
+use crate::library::sources::batch::Batch;
+use crate::library::sources::folder::{Folder, Unindexed};
+use crate::library::sources::identity;
+
+/// Before each repeat of a failed request.
+const REQUEST_PAUSES_MS: [u64; 2] = [50, 500];
+/// Before the repeat of a failed scan. It doubles.
+const RETRY_MIN: Duration = Duration::from_secs(2);
+const RETRY_MAX: Duration = Duration::from_secs(900);
+
+/// Scans whenever that is requested while this node reads the source.
+pub(super) async fn run(changes: &Changes, folder: &Folder, server: &Client) {
+    let mut retry = RETRY_MIN;
+    loop {
+        folder.until(|state| state.active.is_some() && state.answered < state.requested).await;
+        let (active, request) = {
+            let state = folder.state.borrow();
+            (state.active, state.requested)
+        };
+        let Some(source) = active else { continue };
+        let scanned = tokio::select! {
+            biased;
+            () = folder.until(|state| state.active != active) => continue,
+            scanned = scan(changes, folder, server, source) => scanned,
+        };
+        let has_failed = scanned.is_err();
+        let problem = scanned.unwrap_or_else(|error| {
+            format!("the scan was interrupted, and will be repeated: {error}")
+        });
+        if !problem.is_empty() {
+            tracing::warn!(source = folder.settings.name, "{problem}");
+        }
+        folder.state.send_modify(|state| {
+            (state.answered, state.scan_problem) = (state.answered.max(request), problem);
+        });
+        if has_failed && timeout(retry, folder.until(|it| it.requested > request)).await.is_err() {
+            folder.request_scan();
+        }
+        retry = if has_failed { RETRY_MAX.min(retry * 2) } else { RETRY_MIN };
+    }
+}
+
+/// Returns a problem that another scan would not fix, or an empty text.
+async fn scan(
+    changes: &Changes,
+    folder: &Folder,
+    server: &Client,
+    source: SourceId,
+) -> Result<String, ApiError> {
+    let library = changes.current().await?.library().clone();
+    let mut batch = Batch::new(changes, source, library.source(source).map_or(0, |it| it.batches));
+    let (limit, earlier) = (folder.settings.items_max, library.clone());
+    let mut diff = changes.compute(move || Diff::new(&library, source, limit)).await?;
+    for _ in 0..2 {
+        let listed = index(changes, folder, server, &mut diff, &mut batch).await?;
+        batch.commit().await?;
+        listed.map_err(ApiError::Unavailable)?;
+        if diff.gone().is_empty() {
+            break;
+        }
+    }
+    for id in diff.gone() {
+        batch.mark_missing(id).await?;
+    }
+    batch.commit().await?;
+    let library = changes.group.read(|state| state.library().clone());
+    for merge in changes.compute(move || identity::merges(&library)).await? {
+        batch.merge(merge).await?;
+    }
+    batch.commit().await?;
+    albums::regroup(changes, earlier).await?;
+    let problem = playlists::mirror(changes, server, source).await?;
+    tracing::info!(
+        source = folder.settings.name,
+        songs = diff.seen.len(),
+        "scanned a Subsonic server"
+    );
+    let unindexed = Arc::new(diff.unindexed);
+    folder.state.send_modify(|state| {
+        (state.scanned_unix, state.unindexed) = (changes.world.clock.unix_secs(), unindexed);
+    });
+    Ok(match diff.is_full {
+        true => format!(
+            "some songs were left out: the library is at its limit of {limit} songs (--index-max)"
+        ),
+        false => problem,
+    })
+}
+
+/// One listing. The inner error is the server's, after which the batch is still valid.
+async fn index(
+    changes: &Changes,
+    folder: &Folder,
+    server: &Client,
+    diff: &mut Diff,
+    batch: &mut Batch,
+) -> Result<Result<(), String>, ApiError> {
+    let (mut listing, mut count) = (Listing::default(), 0_u32);
+    loop {
+        let songs = match advance(&mut listing, server).await {
+            Ok(Some(songs)) => songs,
+            Ok(None) if count > 0 => return Ok(Ok(())),
+            Ok(None) => return Ok(Err("the Subsonic server lists no songs; check its music folder, and what the account may see".to_owned())),
+            Err(error) => return Ok(Err(error.to_string())),
+        };
+        count += songs.len() as u32;
+        let mut owned = take(diff);
+        let compare = move || {
+            let changed: Vec<_> =
+                songs.into_iter().filter_map(|song| owned.compare(song)).collect();
+            (changed, owned)
+        };
+        let (changed, owned) = changes.compute(compare).await?;
+        *diff = owned;
+        for song in changed {
+            batch.index(vec![song]).await?;
+        }
+        batch.commit_if_due().await?;
+        folder.state.send_modify(|state| state.files_seen = count);
+    }
+}
+
+async fn advance(listing: &mut Listing, server: &Client) -> Result<Option<Vec<Song>>, Error> {
+    for pause_ms in REQUEST_PAUSES_MS {
+        match listing.advance(server).await {
+            Err(error) if error != Error::Login => sleep(Duration::from_millis(pause_ms)).await,
+            page => return page,
+        }
+    }
+    listing.advance(server).await
+}
+
+/// How the server differs from the catalog.
+#[derive(Default)]
+struct Diff {
+    source: u32,
+    /// By remote id.
+    unseen: BTreeMap<String, Vec<Arc<Item>>>,
+    seen: BTreeSet<String>,
+    unindexed: BTreeMap<PathBuf, Unindexed>,
+    /// How many more items the library may get.
+    space: usize,
+    is_full: bool,
+}
+
+impl Diff {
+    fn new(library: &Library, source: SourceId, items_max: usize) -> Self {
+        let space = items_max.saturating_sub(library.item_count());
+        let mut diff = Self { source: source.0, space, ..Self::default() };
+        // The newest first, since an older one with the same id has gone missing.
+        for item in library.items().rev().filter(|item| item.source == Some(source)) {
+            let id = item.details().file.unwrap_or_default().remote_id;
+            diff.unseen.entry(id).or_default().push(item.clone());
+        }
+        diff
+    }
+
+    /// What to index for a song, if anything.
+    fn compare(&mut self, song: Song) -> Option<(Option<ItemId>, ItemDetails)> {
+        if !self.seen.insert(song.id.clone()) {
+            return None;
+        }
+        let item = self.unseen.get_mut(&song.id).and_then(|items| {
+            let at = items.iter().position(|item| entry::is_same(&item.details(), &song))?;
+            Some(items.remove(at))
+        });
+        let path = PathBuf::from(&song.path);
+        let details = entry::of(SourceId(self.source), song);
+        if details.encoded_len() > DETAILS_BYTES_MAX {
+            let reason = Some("its path and tags are too long; shorten them".to_owned());
+            self.unindexed.insert(path, Unindexed { stamp: None, reason });
+            return None;
+        }
+        if let Some(item) = item {
+            let has_changed = item.is_missing || !albums::is_current(item.details(), &details);
+            return has_changed.then_some((Some(item.id), details));
+        }
+        self.is_full |= self.space == 0;
+        self.space = self.space.checked_sub(1)?;
+        Some((None, details))
+    }
+
+    fn gone(&self) -> Vec<ItemId> {
+        self.unseen.values().flatten().filter(|item| !item.is_missing).map(|item| item.id).collect()
+    }
+}

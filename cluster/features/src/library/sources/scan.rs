@@ -1,0 +1,359 @@
+//! Brings a source's items up to date with its folder.
+//!
+//! A scan keeps nothing that the next one needs: each starts from the replicated state, so one that is interrupted loses no item and
+//! adds none twice. It never deletes an item.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::mem::take;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesOrdered;
+use jam_engine::error::api_error::ApiError;
+use jam_proto::library::{ITEMS_MAX, Item, ItemId, Library, SourceId};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::ItemDetails;
+use tokio::time::{Instant, sleep};
+
+use super::Sources;
+use super::arrivals::{Arrivals, Subfolders};
+use super::batch::Batch;
+use super::folder::{Folder, Unindexed};
+use super::headers;
+use super::identity::{self, Candidates, Keys};
+use super::root::{Lane, Root, not_responding};
+use super::walk::{Changed, Walk};
+use crate::library::changes::Changes;
+use crate::library::details::albums;
+
+/// Steps start small, so that the first songs appear at once, and grow to spread the cost of a thread and a commit.
+const STEP_MIN: usize = 8;
+const ENTRIES_PER_STEP_MAX: usize = 4096;
+const FILES_PER_STEP_MAX: usize = 128;
+const READERS: usize = 4;
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+/// Scans a folder whenever that is requested while this node reads its source.
+pub(super) async fn run(sources: &Sources, folder: &Folder) {
+    let mut merged_at = None;
+    loop {
+        folder.until(|state| state.active.is_some() && state.answered < state.requested).await;
+        let (active, request) = {
+            let state = folder.state.borrow();
+            (state.active, state.requested)
+        };
+        let Some(source) = active else { continue };
+        let scanned = tokio::select! {
+            biased;
+            () = folder.until(|state| state.active != active) => continue,
+            () = until_hung(&folder.root) => Err(not_responding()),
+            scanned = Box::pin(scan(sources, folder, source, &mut merged_at)) => scanned,
+        };
+        match scanned {
+            Ok(()) => {
+                folder.state.send_modify(|state| state.answered = state.answered.max(request))
+            }
+            Err(error) => {
+                let problem = format!("the scan was interrupted, and will continue: {error}");
+                tracing::debug!(source = folder.settings.name, "{problem}");
+                folder.state.send_modify(|state| state.scan_problem = problem);
+                sleep(RETRY_AFTER).await;
+            }
+        }
+    }
+}
+
+/// Returns when one more path hangs. The next attempt skips it.
+async fn until_hung(root: &Root) {
+    let before = root.hung();
+    while root.hung().iter().all(|path| before.contains(path)) {
+        sleep(RETRY_AFTER).await;
+    }
+}
+
+/// `merged_at` is the source's count of batches, and the absent sources, at the last search for merges.
+async fn scan(
+    sources: &Sources,
+    folder: &Folder,
+    source: SourceId,
+    merged_at: &mut Option<(u64, BTreeSet<SourceId>)>,
+) -> Result<(), ApiError> {
+    let began = Instant::now();
+    let changes = &sources.changes;
+    let mut scan = Scan::new(sources, folder, source).await?;
+    // A new file may be any known one that has moved, so known sources are listed completely before a file is read.
+    while !scan.walk.is_done() && scan.walk.unseen().next().is_some() {
+        scan.list().await?;
+    }
+    scan.find_candidates().await?;
+    scan.read_changed().await?;
+    while !scan.walk.is_done() && !scan.is_full {
+        scan.list().await?;
+        scan.read_changed().await?;
+    }
+    scan.match_deferred().await?;
+    scan.mark_missing().await?;
+    if scan.has_arrivals {
+        // Another folder may have a duplicate, and have matched it to the same item.
+        let others = sources
+            .folders
+            .iter()
+            .filter(|it| it.server.is_none() && it.location != folder.location);
+        others.for_each(Folder::request_scan);
+    }
+    let absent = sources.absent_sources(&changes.group.read(Shard::clone));
+    if *merged_at != Some((scan.batch.number(), absent.clone())) {
+        let library = changes.group.read(|state| state.library().clone());
+        for merge in changes.compute(move || identity::merges(&library)).await? {
+            scan.batch.merge(merge).await?;
+        }
+        scan.batch.commit().await?;
+        sources.merge_doubles((folder, source), &absent, &mut scan.batch).await?;
+        *merged_at = Some((scan.batch.number(), absent));
+    }
+    albums::regroup(changes, scan.library.clone()).await?;
+    scan.publish(began.elapsed());
+    Ok(())
+}
+
+struct Scan<'a> {
+    sources: &'a Sources,
+    changes: &'a Changes,
+    folder: &'a Folder,
+    source: SourceId,
+    /// As it was at the start.
+    library: Library,
+    walk: Walk,
+    batch: Batch,
+    candidates: Candidates,
+    arrivals: Arrivals,
+    has_arrivals: bool,
+    /// The songs of files that may belong to a candidate, which only all files together can tell.
+    deferred: Vec<Vec<(Keys, ItemDetails)>>,
+    entries_per_step: usize,
+    files_read: usize,
+    /// How many more items the library may get.
+    space: usize,
+    is_full: bool,
+}
+
+impl<'a> Scan<'a> {
+    async fn new(
+        sources: &'a Sources,
+        folder: &'a Folder,
+        source: SourceId,
+    ) -> Result<Self, ApiError> {
+        let changes = &sources.changes;
+        sources.drop_unconfigured().await?;
+        let library = changes.current().await?.library().clone();
+        let (known, notifications) = (library.clone(), folder.notifications.clone());
+        let unindexed = folder.state.borrow().unindexed.clone();
+        let level = changes.group.read(Shard::level);
+        let walk = folder.root.clone().run(Lane::Scan, move |root| {
+            let walk = Walk::new(root).map(|walk| walk.at_level(level));
+            walk.map(|walk| walk.for_scan((&known, source), unindexed, notifications))
+        });
+        Ok(Self {
+            walk: walk.await?.map_err(unlistable)?,
+            batch: Batch::new(changes, source, library.source(source).map_or(0, |it| it.batches)),
+            space: 0,
+            candidates: Candidates::default(),
+            arrivals: Arrivals::default(),
+            has_arrivals: false,
+            sources,
+            deferred: Vec::new(),
+            entries_per_step: STEP_MIN,
+            files_read: 0,
+            is_full: false,
+            changes,
+            folder,
+            source,
+            library,
+        })
+    }
+
+    async fn list(&mut self) -> Result<(), ApiError> {
+        let (mut walk, entries) = (take(&mut self.walk), self.entries_per_step);
+        let advance = move |root: &Root| walk.advance(root, entries).map(|()| walk);
+        self.walk = self.folder.root.clone().run(Lane::Scan, advance).await?.map_err(unlistable)?;
+        self.entries_per_step = (entries * 4).min(ENTRIES_PER_STEP_MAX);
+        self.folder.state.send_modify(|state| state.files_seen = self.walk.files);
+        Ok(())
+    }
+
+    /// An item at a changed path is one too: another song may have taken its place.
+    async fn find_candidates(&mut self) -> Result<(), ApiError> {
+        let displaced = self.walk.changed.iter().flat_map(|file| &file.items).copied();
+        let ids: BTreeSet<_> = self.walk.unseen().chain(displaced).collect();
+        let library = self.library.clone();
+        let find = move || Candidates::among(&library, |it| it.is_missing || ids.contains(&it.id));
+        self.candidates = self.changes.compute(find).await?;
+        // Forgetting a source frees its share of the limit, although some of its entries stay.
+        let missing = self.candidates.remaining().filter_map(|id| self.library.item(id));
+        let is_forgotten =
+            |item: &Item| self.library.source_of(item).is_some_and(|it| it.is_forgotten);
+        let (all, forgotten) =
+            (self.library.item_count(), missing.filter(|it| is_forgotten(it)).count());
+        self.space =
+            (self.folder.settings.items_max + forgotten).min(ITEMS_MAX).saturating_sub(all);
+        if !self.walk.is_done() || !self.walk.changed.is_empty() {
+            let state = self.changes.group.read(Shard::clone);
+            self.arrivals =
+                Arrivals::find(self.sources, &state, self.library.clone(), self.source).await?;
+        }
+        Ok(())
+    }
+
+    async fn read_changed(&mut self) -> Result<(), ApiError> {
+        let mut files = take(&mut self.walk.changed).into_iter();
+        let mut readers = FuturesOrdered::new();
+        loop {
+            // In a full library, a file matters only if it may belong to an item.
+            let is_useful = !self.is_full || self.has_candidates();
+            while is_useful && readers.len() < READERS && files.len() > 0 {
+                let count = self.files_read.clamp(STEP_MIN, FILES_PER_STEP_MAX);
+                let step: Vec<_> = files.by_ref().take(count).collect();
+                let name =
+                    self.library.source(self.source).map(|it| it.name.clone()).unwrap_or_default();
+                self.files_read += step.len();
+                let lane = if count < FILES_PER_STEP_MAX { Lane::Scan } else { Lane::BulkScan };
+                readers.push_back(self.folder.root.clone().run(lane, move |root| {
+                    step.into_iter()
+                        .map(|file| (headers::read(root, &name, &file), file))
+                        .collect::<Vec<_>>()
+                }));
+            }
+            let Some(step) = readers.next().await else { return Ok(()) };
+            for (read, file) in step? {
+                match read {
+                    Ok(songs) => self.identify(songs).await?,
+                    Err(unindexed) => self.skip(file, unindexed),
+                }
+            }
+            self.batch.commit_if_due().await?;
+        }
+    }
+
+    fn skip(&mut self, file: Changed, unindexed: Unindexed) {
+        if unindexed.stamp.is_none() {
+            file.items.iter().for_each(|id| self.candidates.remove(*id));
+        }
+        self.walk.unindexed.insert(file.path, unindexed);
+    }
+
+    fn has_candidates(&self) -> bool {
+        !self.candidates.is_empty() || !self.arrivals.candidates.is_empty()
+    }
+
+    async fn identify(&mut self, songs: Vec<ItemDetails>) -> Result<(), ApiError> {
+        let mut item = None;
+        let must_wait = songs.iter().any(|song| self.arrivals.may_be_restricted(song));
+        if must_wait || self.has_candidates() {
+            let (own, arrivals) = (&mut self.candidates, &mut self.arrivals.candidates);
+            let keys: Vec<_> = songs.iter().map(|song| Keys::new(self.source, song)).collect();
+            if let [only] = &keys[..] {
+                let arrived = || arrivals.take_unmoved(only).inspect(|_| self.has_arrivals = true);
+                item = own.take_unmoved(only).or_else(arrived);
+            }
+            let may_match = |keys: &Keys| own.may_match(keys) || arrivals.may_match(keys);
+            if item.is_none() && (must_wait || keys.iter().any(may_match)) {
+                self.deferred.push(keys.into_iter().zip(songs).collect());
+                return Ok(());
+            }
+        }
+        self.index(songs.into_iter().map(|song| (item, song)).collect()).await
+    }
+
+    async fn match_deferred(&mut self) -> Result<(), ApiError> {
+        let keys: Vec<_> = self.deferred.iter().flatten().map(|(keys, _)| *keys).collect();
+        let (mut own, files) = (take(&mut self.candidates), keys.clone());
+        let (items, own) = self.changes.compute(move || (own.assign(&files), own)).await?;
+        self.candidates = own;
+        let unmatched = keys.into_iter().zip(&items).filter(|(_, item)| item.is_none());
+        let files: Vec<_> = unmatched.map(|(keys, _)| keys).collect();
+        self.arrivals.exclude_present(self.sources, &self.library, &files).await;
+        let mut others = take(&mut self.arrivals.candidates);
+        let arrived = self.changes.compute(move || others.assign(&files)).await?;
+        self.has_arrivals |= arrived.iter().any(Option::is_some);
+        let (mut items, mut arrived, mut new) =
+            (items.into_iter(), arrived.into_iter(), Vec::new());
+        for file in take(&mut self.deferred) {
+            let mut next = || items.next()?.or_else(|| arrived.next()?);
+            let songs: Vec<_> = file.into_iter().map(|(_, song)| (next(), song)).collect();
+            match songs.iter().any(|(item, _)| item.is_some()) {
+                true => self.index(songs).await?,
+                false => new.push(songs),
+            }
+        }
+        self.index_new(new).await
+    }
+
+    /// Comes after the moved songs, which may have made a subfolder a restricted one.
+    async fn index_new(
+        &mut self,
+        files: Vec<Vec<(Option<ItemId>, ItemDetails)>>,
+    ) -> Result<(), ApiError> {
+        if files.is_empty() {
+            return Ok(());
+        }
+        self.batch.commit().await?;
+        let (library, source) = (self.changes.group.read(|it| it.library().clone()), self.source);
+        let subfolders = self.changes.compute(move || Subfolders::of(&library, source)).await?;
+        for songs in files {
+            let Some((_, first)) = songs.first() else { continue };
+            let mut earlier: BTreeSet<_> = self.arrivals.restricting(first).collect();
+            earlier.extend(subfolders.restricting(first).iter().copied());
+            self.batch.restrict_by(&Vec::from_iter(earlier)).await?;
+            self.index(songs).await?;
+        }
+        self.batch.restrict_by(&[]).await
+    }
+
+    async fn index(&mut self, songs: Vec<(Option<ItemId>, ItemDetails)>) -> Result<(), ApiError> {
+        let new = songs.iter().filter(|(id, _)| id.is_none()).count();
+        if new > self.space {
+            self.is_full = true;
+            return Ok(());
+        }
+        self.space -= new;
+        self.batch.index(songs).await
+    }
+
+    async fn mark_missing(&mut self) -> Result<(), ApiError> {
+        let was_present = |id: &ItemId| self.library.item(*id).is_some_and(|item| !item.is_missing);
+        let gone: Vec<_> = self.candidates.remaining().filter(was_present).collect();
+        if !gone.is_empty() {
+            // The disk may have been unmounted during the scan.
+            let probe = self.folder.root.clone().run(Lane::Scan, |root| root.probe(None));
+            probe.await?.map_err(ApiError::Unavailable)?;
+        }
+        for id in gone {
+            self.batch.mark_missing(id).await?;
+        }
+        self.batch.commit().await
+    }
+
+    fn publish(self, took: Duration) {
+        let (source, limit) = (&self.folder.settings.name, self.folder.settings.items_max);
+        let mut problem = String::new();
+        if self.is_full {
+            problem = format!(
+                "the scan stopped: the library is at its limit of {limit} songs (--index-max); raise it, or index a smaller folder"
+            );
+            tracing::warn!(source, "{problem}");
+        }
+        let (files, read, took_ms) = (self.walk.files, self.files_read, took.as_millis() as u64);
+        tracing::info!(source, files, read, took_ms, "scanned a music folder");
+        self.folder.state.send_modify(|state| {
+            state.scan_problem = problem;
+            state.scanned_unix = self.changes.world.clock.unix_secs();
+            state.unindexed = Arc::new(self.walk.unindexed);
+        });
+    }
+}
+
+fn unlistable(error: io::Error) -> ApiError {
+    ApiError::Unavailable(format!("the folder can't be read: {error}"))
+}

@@ -1,0 +1,148 @@
+//! Plays as one caller sees them: what was heard lately, and what is heard now.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::author::Author;
+use jam_proto::ids::{PersonId, RoomCode};
+use jam_proto::library::{ItemId, ItemState, Viewer};
+use jam_proto::people::Denial;
+use jam_proto::plays::{Month, Play};
+use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::v1::{self as wire, Row};
+
+use crate::library::rows;
+
+const LIMIT_MAX: u32 = 500;
+
+/// A play and its room.
+pub(super) type Heard<'a> = (&'a RoomCode, Play);
+
+pub(super) struct Reader {
+    pub state: Shard,
+    pub user: Author,
+    pub operates: bool,
+    pub viewer: Viewer,
+}
+
+impl Reader {
+    pub fn recent(&self, asked: &wire::RecentPlaysRequest) -> Result<wire::PlayList, ApiError> {
+        let code = (!asked.room.is_empty()).then(|| RoomCode::parse(&asked.room)).transpose()?;
+        let mut heard: Vec<Heard<'_>> = match &code {
+            Some(code) => {
+                self.state.may_enter(self.user.id(), code)?;
+                self.state.room(code).ok_or(Denial::RoomUnknown)?;
+                self.in_room(code).collect()
+            }
+            None => self.own().collect(),
+        };
+        heard.retain(|(_, play)| play.counts() && play.month().is_none());
+        heard.sort_by_key(|(_, play)| Reverse((play.at_unix, play.entry)));
+        let page = heard.iter().skip(asked.offset as usize).take(limit(asked.limit, 50));
+        let plays = page.map(|(code, play)| wire::PlayedSong {
+            song: Some(self.song(play.item)),
+            played_unix: play.at_unix.into(),
+            seconds: u64::from(play.longest_ms) / 1000,
+            listeners: play.listeners,
+            room: room_id(code),
+            room_name: self.room_name(code),
+            entry: play.entry,
+        });
+        Ok(wire::PlayList { plays: plays.collect(), total: heard.len() as u32 })
+    }
+
+    pub fn listening_now(&self, now: SharedTime) -> wire::ListeningNowReply {
+        let accounts = self.state.speakers().accounts();
+        let mut people: Vec<_> = accounts.filter_map(|(id, _)| self.listening(id, now)).collect();
+        people.sort_by(|a, b| a.name.cmp(&b.name));
+        wire::ListeningNowReply { people }
+    }
+
+    /// The caller's own plays, also those that do not count.
+    pub fn own(&self) -> impl Iterator<Item = Heard<'_>> {
+        let rooms = self.state.plays().of(&self.user).into_iter();
+        rooms.flat_map(|(code, history)| history.iter().map(move |play| (code, play)))
+    }
+
+    /// The plays of a room, summed over its listeners.
+    pub fn in_room<'a>(&self, code: &'a RoomCode) -> impl Iterator<Item = Heard<'a>> + use<'a> {
+        self.state.plays_seen_by(self.user.id(), code).into_iter().map(move |play| (code, play))
+    }
+
+    pub fn room_name(&self, code: &RoomCode) -> String {
+        self.state.plays().room(code).map(|room| room.name.clone()).unwrap_or_default()
+    }
+
+    /// Of a song that the caller may not use, it tells only what the room's queue told, and its genres.
+    pub fn song(&self, id: ItemId) -> Row {
+        let state = ItemState::Missing.as_str().to_owned();
+        let bare = Row { r#type: "song".into(), id: id.to_string(), state, ..Row::default() };
+        let Some(item) = self.state.library().item(id) else {
+            return Row { title: "(deleted song)".into(), ..bare };
+        };
+        let mut row = rows::song(&self.state, item);
+        if !self.viewer.sees(item) {
+            row.genres.iter_mut().for_each(|genre| genre.id.clear());
+        }
+        if self.state.may_use(&self.viewer, item) {
+            return row;
+        }
+        let Row { title, artist, album, length_ms, genres, .. } = row;
+        Row { title, artist, album, length_ms, genres, ..bare }
+    }
+
+    /// A song of a source that the caller does not see stays secret.
+    fn listening(&self, id: PersonId, now: SharedTime) -> Option<wire::ListeningPerson> {
+        let state = &self.state;
+        let person =
+            state.people().get(id).filter(|it| state.plays().privacy(&it.author).listening_now)?;
+        let code = RoomCode::parse(&state.speaker_list(id).room).ok()?;
+        state.may_enter(Some(id), &code).ok()?;
+        let sounding = state.room(&code)?.at(now);
+        let entry = sounding.entry.filter(|_| sounding.playing)?;
+        let song = match state.library().items_of(entry.track).max_by_key(|it| self.viewer.sees(it))
+        {
+            Some(item)
+                if self.viewer.sees_source(item.source)
+                    && self.viewer.passes(item.restricted_by()) =>
+            {
+                self.song(item.id)
+            }
+            Some(_) => return None,
+            None => Row {
+                r#type: "song".into(),
+                title: entry.title.clone(),
+                artist: entry.artist.clone(),
+                album: entry.album.clone(),
+                state: ItemState::Missing.as_str().into(),
+                ..Row::default()
+            },
+        };
+        let name = person.author.name().to_owned();
+        Some(wire::ListeningPerson { person: hex::encode(id.0), name, song: Some(song) })
+    }
+}
+
+/// Empty for a play outside any room.
+pub(super) fn room_id(code: &RoomCode) -> String {
+    if *code == RoomCode::OUTSIDE { String::new() } else { code.to_string() }
+}
+
+pub(super) fn limit(asked: u32, default: u32) -> usize {
+    (if asked == 0 { default } else { asked.min(LIMIT_MAX) }) as usize
+}
+
+pub(super) fn period(from_unix: i64, to_unix: i64) -> Result<Range<i64>, ApiError> {
+    let period = from_unix..if to_unix == 0 { i64::MAX } else { to_unix };
+    let wrong = || ApiError::Invalid("the period ends before it begins; swap its two ends".into());
+    Some(period).filter(|period| !period.is_empty()).ok_or_else(wrong)
+}
+
+/// The months that are there only as counts.
+pub(super) fn months(heard: &[Heard<'_>]) -> Vec<String> {
+    let months: BTreeSet<Month> = heard.iter().filter_map(|(_, play)| play.month()).collect();
+    months.iter().map(Month::to_string).collect()
+}

@@ -1,0 +1,125 @@
+//! Set lists, the split of a pool, and a person's export.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::ids::RoomCode;
+use jam_proto::library::{Item, ItemId};
+use jam_proto::people::Denial;
+use jam_proto::plays::split;
+use jam_proto::rules::Role;
+use jam_proto::wire::log::v1::ItemDetails;
+use jam_proto::wire::v1::{self as wire, PlayReport, PoolShare};
+
+use super::reader::{Heard, Reader, months, period, room_id};
+
+const LINES_MAX: usize = 100_000;
+const EXPORT_PAGE: usize = 10_000;
+
+impl Reader {
+    pub fn report(&self, asked: &wire::PlayReportRequest) -> Result<PlayReport, ApiError> {
+        let (period, codes) =
+            (period(asked.from_unix, asked.to_unix)?, self.reported(&asked.room)?);
+        let all = codes.iter().flat_map(|code| self.in_room(code));
+        let mut heard: Vec<_> = all.filter(|(_, play)| play.is_within(&period)).collect();
+        heard.retain(|(_, play)| !self.is_private_episode(play.item));
+        let mut report = PlayReport { months: months(&heard), ..PlayReport::default() };
+        if let Some(cents) = asked.pool_cents {
+            report.shares = self.shares(&heard, cents);
+        } else if heard.len() > LINES_MAX {
+            let why = format!(
+                "a report has {LINES_MAX} lines at most; choose a shorter period, or one room"
+            );
+            return Err(ApiError::Invalid(why));
+        } else {
+            heard.sort_by_key(|(_, play)| play.at_unix);
+            report.lines = heard.into_iter().map(|heard| self.line(heard)).collect();
+        }
+        Ok(report)
+    }
+
+    pub fn export(&self, offset: u32) -> PlayReport {
+        let mut heard: Vec<_> = self.own().collect();
+        heard.sort_by_key(|(_, play)| play.at_unix);
+        let page = heard.into_iter().skip(offset as usize).take(EXPORT_PAGE);
+        PlayReport { lines: page.map(|heard| self.line(heard)).collect(), ..PlayReport::default() }
+    }
+
+    /// The room that was asked for, or all that the caller may report on.
+    fn reported(&self, room: &str) -> Result<Vec<RoomCode>, ApiError> {
+        let may = |code: &RoomCode| self.state.may_report(&self.user, self.operates, code);
+        if !room.is_empty() {
+            let code = RoomCode::parse(room)?;
+            may(&code)?;
+            return Ok(vec![code]);
+        }
+        let played = self.state.plays().rooms().map(|(code, _)| code);
+        let codes: Vec<_> = played.filter(|code| may(code).is_ok()).cloned().collect();
+        if codes.is_empty()
+            && !self.operates
+            && self.state.rooms().all(|(code, _)| may(code).is_err())
+        {
+            return Err(Denial::NeedsRole(Role::Owner).into());
+        }
+        Ok(codes)
+    }
+
+    /// Also one that its owner has removed since. Spoken items of the shared library have no key.
+    fn is_private_episode(&self, id: ItemId) -> bool {
+        let library = self.state.library();
+        let Some(item) = library.item(id).filter(|it| it.is_hidden && it.source.is_none()) else {
+            return false;
+        };
+        let is_episode = |item: &Item| {
+            library.is_spoken(item.id) && item.details().spoken.is_some_and(|it| it.key != 0)
+        };
+        // A file that was heard before it became an episode has a second item, which gets the plays.
+        is_episode(item)
+            || item.track.is_some_and(|track| library.items_of(track).any(|it| is_episode(it)))
+    }
+
+    fn shares(&self, heard: &[Heard<'_>], cents: u64) -> Vec<PoolShare> {
+        let (mut by_item, mut by_holder) = (BTreeMap::<ItemId, u64>::new(), BTreeMap::new());
+        for (_, play) in heard {
+            *by_item.entry(play.item).or_default() += u64::from(play.listeners);
+        }
+        for (item, plays) in by_item {
+            let ItemDetails { label, artist, .. } = self.details(item);
+            let named = [label.trim(), artist.trim()].into_iter().find(|name| !name.is_empty());
+            let holder = named.unwrap_or("(unknown)").to_owned();
+            let share = by_holder.entry(holder.to_lowercase());
+            share.or_insert(PoolShare { holder, plays: 0, cents: 0 }).plays += plays;
+        }
+        let mut shares: Vec<_> = by_holder.into_values().collect();
+        shares.sort_by_key(|share| Reverse(share.plays));
+        let plays: Vec<u64> = shares.iter().map(|share| share.plays).collect();
+        shares.iter_mut().zip(split(cents, &plays)).for_each(|(share, cents)| share.cents = cents);
+        shares
+    }
+
+    fn line(&self, (code, play): Heard<'_>) -> wire::PlayLine {
+        let ItemDetails { title, artist, album, isrc, label, .. } = self.details(play.item);
+        wire::PlayLine {
+            played_unix: play.at_unix.into(),
+            month: play.month().map(|month| month.to_string()).unwrap_or_default(),
+            room: room_id(code),
+            room_name: self.room_name(code),
+            entry: play.entry,
+            id: play.item.to_string(),
+            title,
+            artist,
+            album,
+            isrc,
+            label,
+            seconds: u64::from(play.longest_ms) / 1000,
+            listeners: play.listeners,
+            listener_seconds: play.heard_ms / 1000,
+        }
+    }
+
+    fn details(&self, id: ItemId) -> ItemDetails {
+        let deleted = || ItemDetails { title: self.song(id).title, ..ItemDetails::default() };
+        self.state.library().item(id).map_or_else(deleted, |item| item.details())
+    }
+}

@@ -1,0 +1,374 @@
+//! All that a node needs to know people: the state, its key, and the way into the log.
+
+mod approving;
+mod cdn;
+mod identities;
+
+use std::io;
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::Duration;
+
+use jam_engine::disk::identity::Id;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::group::forward::Forwarder;
+use jam_engine::group::shard::Group;
+use jam_engine::metrics::{Page, counters};
+use jam_engine::time::clock::NodeClock;
+use jam_proto::ids::{InviteId, TrackId};
+use jam_proto::level::FeatureLevel;
+use jam_proto::people::rights::{Circumstances, LEEWAY_SECS, Need, Principal};
+use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
+use jam_proto::people::{Actor, Change, Denial, Person, Request};
+use jam_proto::shard::{Outcome, Shard};
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::people_change::Kind;
+use jam_proto::wire::log::v1::{HostingNode, NodeKey};
+use jam_world::{Disk, World};
+use prometheus::IntCounterVec;
+use tokio::sync::OnceCell;
+use tokio::time::sleep;
+
+use super::approvals;
+use super::audit::{Audit, Record};
+use super::files;
+use super::hosted::Hosted;
+use super::limits::Limits;
+use super::passwords::Passwords;
+use super::tokens::{Grant, Payload, SigningKey, TokenError, Verified, Verifier, renewal_audience};
+
+/// For each step at the leader. A client that waits for longer asks another node.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Pauses before a guest who found no space is proposed again. Other arrivals may have used up the leader's candidates for
+/// eviction, and a new leader has none for two seconds.
+const EVICTION_RETRIES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(2)];
+
+/// What the flags say about people.
+#[derive(Clone, Debug, Default)]
+pub struct Settings {
+    /// Anybody may make an account at this node.
+    pub open_registration: bool,
+    /// What links begin with.
+    pub public_url: Option<String>,
+    /// Where a CDN serves this node's songs.
+    pub cdn_url: Option<String>,
+}
+
+/// The people of the cluster, from one node.
+pub struct Directory {
+    pub group: Group,
+    pub settings: Settings,
+    pub limits: Limits,
+    pub passwords: Passwords,
+    pub audit: Audit,
+    world: World,
+    data: PathBuf,
+    forwarder: Forwarder,
+    clock: Arc<NodeClock>,
+    verifier: Verifier,
+    pub(super) renewals: Verifier,
+    key: OnceCell<SigningKey>,
+    admin_token: OnceLock<blake3::Hash>,
+    approvals: Mutex<approvals::Table>,
+    failures: IntCounterVec,
+}
+
+impl Directory {
+    pub fn new(
+        world: &World,
+        data: &Path,
+        settings: Settings,
+        group: Group,
+        forwarder: Forwarder,
+        clock: Arc<NodeClock>,
+    ) -> Self {
+        let limits = Limits::default();
+        Self {
+            verifier: Verifier::new(group.cluster_id()),
+            renewals: Verifier::new(renewal_audience(group.cluster_id())),
+            group,
+            settings,
+            passwords: Passwords::new(world, limits.counter("hashing")),
+            limits,
+            audit: Audit::new(world, data),
+            world: world.clone(),
+            data: data.to_owned(),
+            forwarder,
+            clock,
+            key: OnceCell::new(),
+            admin_token: OnceLock::new(),
+            approvals: Mutex::default(),
+            failures: counters(
+                "jam_auth_failures_total",
+                "Tokens, passwords and invites that were refused, by the error's code.",
+                "reason",
+            ),
+        }
+    }
+
+    /// Whose an access token is.
+    pub fn identify(&self, Verified { payload, .. }: Verified) -> Result<Principal, ApiError> {
+        let claims = payload.claims().ok_or(ApiError::WrongToken)?;
+        self.group.read(|shard| match shard.people().holder(&claims) {
+            Ok(_) => Ok(Principal::Person(claims)),
+            Err(denial) => Err(payload.unless_behind(shard, denial).into()),
+        })
+    }
+
+    /// For how many more seconds a signed address opens a track.
+    pub fn check_address(&self, token: &[u8], track: TrackId) -> Result<i64, ApiError> {
+        let payload = self.verify(token)?.payload;
+        let left = payload.exp.saturating_sub(self.now_unix());
+        match payload.opens(track) && left >= -LEEWAY_SECS {
+            true => Ok(left.max(0)),
+            false => {
+                Err(ApiError::Forbidden("this URL has expired, or is for another song".to_owned()))
+            }
+        }
+    }
+
+    /// Whether a token that was verified earlier still counts.
+    pub fn still_trusts(&self, token: &Verified) -> bool {
+        token.holds(|node| self.group.read(|shard| shard.key_of(node)))
+    }
+
+    /// Checks the signature of a token.
+    pub fn verify(&self, token: &[u8]) -> Result<Verified, Denial> {
+        let key_of = |node| self.group.read(|shard| shard.key_of(node));
+        self.verifier.verify(token, key_of).map_err(|why| match why {
+            TokenError::Foreign => Denial::LoggedOut,
+            // Its node may have been replaced. An honest client gets another token.
+            TokenError::BadSignature(said) => {
+                self.group.read(|shard| said.unless_behind(shard, Denial::TokenExpired))
+            }
+        })
+    }
+
+    pub fn is_admin_token(&self, token: &[u8]) -> bool {
+        // Comparing two blake3 hashes takes constant time.
+        self.admin_token.get() == Some(&blake3::hash(token))
+    }
+
+    /// Judges a request by what this node has applied.
+    pub fn allows(&self, principal: &Principal, need: Need) -> Result<(), ApiError> {
+        let judge = |has_quorum| {
+            let node = Circumstances { now_unix: self.now_unix(), has_quorum };
+            self.group.read(|shard| shard.people().allows(principal, need, node))
+        };
+        // The quorum matters only to a token that has expired.
+        match judge(true) {
+            Err(Denial::TokenExpired) if !self.group.contact().is_live() => match judge(false) {
+                // A new token is not to be had, and would not help.
+                Err(Denial::TokenExpired) => Err(ApiError::NoQuorum),
+                judged => Ok(judged?),
+            },
+            judged => Ok(judged?),
+        }
+    }
+
+    /// The account of a folded name, if this is its password. An unknown name takes the same time, and gets the same answer.
+    pub async fn check_password(
+        &self,
+        folded: &str,
+        password: &str,
+        from: Option<IpAddr>,
+    ) -> Result<Person, ApiError> {
+        let is_guessing = self.limits.is_guessing(from);
+        // Before the leader is asked: a flood of logins shall cost it nothing.
+        self.passwords.expect_room(is_guessing)?;
+        self.limits.expect_turn(from)?;
+        self.expect_level().await?;
+        // A password that nobody looks at is no wrong one.
+        self.passwords.expect_room(is_guessing)?;
+        let attempt = self.limits.try_password(folded, from)?;
+        let person = self.group.read(|shard| shard.people().named(folded).cloned());
+        let hashed = person.as_ref().map(|person| person.password.clone()).unwrap_or_default();
+        let is_right = self.passwords.verify(password, hashed).await?;
+        let person = person.filter(|_| is_right).ok_or(Denial::WrongPassword)?;
+        attempt.was_right();
+        Ok(person)
+    }
+
+    /// Returns when this node has applied all that was acknowledged anywhere.
+    pub async fn catch_up(&self) -> Result<(), ApiError> {
+        self.forwarder.catch_up(LEADER_TIMEOUT).await
+    }
+
+    /// Catches up, and checks that the cluster knows people.
+    async fn expect_level(&self) -> Result<(), ApiError> {
+        self.catch_up().await?;
+        let (needed, in_force) = (FeatureLevel::PEOPLE, self.group.settled_level().await);
+        if in_force < needed {
+            return Err(ApiError::LevelNeeded { command: "accounts", needed, in_force });
+        }
+        Ok(())
+    }
+
+    pub async fn expect_daily(&self, command: &'static str) -> Result<(), ApiError> {
+        let (needed, in_force) = (FeatureLevel::DAILY, self.group.settled_level().await);
+        if in_force < needed {
+            return Err(ApiError::LevelNeeded { command, needed, in_force });
+        }
+        Ok(())
+    }
+
+    /// What the log would say to a change now.
+    pub async fn try_out(&self, actor: Actor, kind: &Kind) -> Result<(), ApiError> {
+        let request = Request::from_wire(&actor.asks(kind.clone()))?;
+        self.expect_level().await?;
+        Ok(self.group.read(Shard::clone).check_proposal(request, self.now_unix())?)
+    }
+
+    /// Whether an invite can be used now, by what this node has applied.
+    pub fn is_invite_open(&self, id: InviteId) -> bool {
+        let (now, now_unix) = (self.clock.now(), self.now_unix());
+        self.group.read(|shard| shard.is_invite_open(id, now, now_unix))
+    }
+
+    /// Has the log make a change, and returns when this node has applied it. What would be denied is not proposed, so a stranger
+    /// writes nothing.
+    pub async fn change(&self, actor: Actor, kind: Kind) -> Result<(), ApiError> {
+        let is_theft = match self.try_out(actor, &kind).await {
+            Err(ApiError::Denied(Denial::Stolen)) => true,
+            tried => tried.map(|()| false)?,
+        };
+        let mut asked = actor.asks(kind);
+        if let Some(Kind::Invite(invite)) = &asked.kind
+            && self.group.read(Shard::level) >= FeatureLevel::GUESTS
+        {
+            asked.expires_unix = self.now_unix() + i64::from(invite.lifetime_secs);
+        }
+        if self.group.read(Shard::level) >= FeatureLevel::HOUSEHOLD {
+            asked.now_unix = self.now_unix();
+            if asked.admin && matches!(asked.kind, Some(Kind::Invite(_))) {
+                asked.hosting = self.hosting().await?;
+            }
+        }
+        let Request { change, .. } = Request::from_wire(&asked)?;
+        let op = Op::People(Box::new(asked));
+        if matches!(change, Change::Refresh { .. } | Change::Uploaded(_)) && !is_theft {
+            return self.commit(op).await;
+        }
+        let record = self.group.read(|shard| Record::of_change(shard.people(), actor, &change));
+        self.audit.write(&record, "asked").await;
+        let mut committed = self.commit(op.clone()).await;
+        for pause in EVICTION_RETRIES {
+            if matches!(&committed, Err(ApiError::Denied(why)) if why.is_for_lack_of_space()) {
+                sleep(pause).await;
+                committed = self.commit(op.clone()).await;
+            }
+        }
+        let code = committed.as_ref().err().map(ApiError::code);
+        self.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
+        committed
+    }
+
+    /// `None` unless `jam host --join` runs this node. The founder is node 1, and owes its rights to no token.
+    async fn hosting(&self) -> Result<Option<HostingNode>, ApiError> {
+        let node = jam_proto::place::of(self.group.status().id);
+        let hosted = self.hosted().await?;
+        Ok(hosted.filter(|_| node != 1).map(|it| HostingNode { node, host: it.person }))
+    }
+
+    /// `None` unless `jam host` runs this node.
+    pub async fn hosted(&self) -> Result<Option<Hosted>, ApiError> {
+        self.in_folder(Hosted::read).await.map_err(|error| {
+            ApiError::Unavailable(format!(
+                "can't read the file `party` in the data folder: {error}"
+            ))
+        })
+    }
+
+    async fn commit(&self, op: Op) -> Result<(), ApiError> {
+        match self.forwarder.propose(op, LEADER_TIMEOUT).await? {
+            Outcome::People(changed) => changed?,
+            other => return Err(ApiError::strange(&other)),
+        }
+        // It was applied, so no error may say that it was not.
+        self.catch_up().await.map_err(|_| ApiError::Unknown)
+    }
+
+    /// What the audit log is to say of a call that changes the cluster.
+    pub fn record(&self, actor: Actor, action: &str) -> Record {
+        self.group.read(|shard| Record::new(shard.people(), actor, action))
+    }
+
+    /// What signs tokens: a grant, and when it expires. The first call makes this node's key and publishes it.
+    pub async fn signer(&self) -> Result<impl Fn(Grant, i64) -> String, ApiError> {
+        self.signer_for(self.group.cluster_id()).await
+    }
+
+    pub(super) async fn signer_for(
+        &self,
+        aud: Id,
+    ) -> Result<impl Fn(Grant, i64) -> String, ApiError> {
+        let load = async || {
+            let read = |disk: &dyn Disk, data: &Path| {
+                files::secret(disk, &data.join(files::SIGNING_KEY), "")
+            };
+            self.in_folder(read).await.map(|seed| SigningKey::new(&seed))
+        };
+        let key = self.key.get_or_try_init(load).await.map_err(|error| {
+            ApiError::Unavailable(format!("this node can't use its signing key: {error}"))
+        })?;
+        let node = self.group.status().id;
+        let is_published = || self.group.read(|shard| shard.key_of(node)) == Some(key.public);
+        if !is_published() {
+            let key = key.public.to_wire();
+            self.change(Actor::Admin, Kind::SetKey(NodeKey { node, key })).await?;
+        }
+        if !is_published() {
+            return Err(ApiError::Unavailable(
+                "this node is being replaced; ask another one".to_owned(),
+            ));
+        }
+        Ok(move |grant, exp| key.sign(&Payload { aud, node, exp, grant }))
+    }
+
+    pub(super) async fn load_admin_token(&self) -> io::Result<()> {
+        if self.admin_token.get().is_none() {
+            let read = |disk: &dyn Disk, data: &Path| {
+                files::secret(disk, &data.join(files::ADMIN_TOKEN), ADMIN_TOKEN_PREFIX)
+            };
+            let token = format!("{ADMIN_TOKEN_PREFIX}{}", hex::encode(self.in_folder(read).await?));
+            self.admin_token.get_or_init(|| blake3::hash(token.as_bytes()));
+        }
+        Ok(())
+    }
+
+    pub async fn in_folder<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&dyn Disk, &Path) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let (disk, data) = (self.world.disk.clone(), self.data.clone());
+        self.world.try_blocking(move || work(disk.as_ref(), &data)).await
+    }
+
+    pub fn now_unix(&self) -> i64 {
+        self.world.clock.unix_secs()
+    }
+
+    /// The instant by which things in this state expire, now.
+    pub fn now(&self, state: &Shard) -> SharedTime {
+        state.aged(self.clock.now().max(state.last_stamp()))
+    }
+
+    /// Such an instant by this node's wall clock.
+    pub fn to_unix(&self, state: &Shard, instant: SharedTime) -> i64 {
+        self.now_unix() + instant.since(self.now(state)).as_nanos() / 1_000_000_000
+    }
+
+    /// Counts a refusal for the metrics, if it is about who somebody is.
+    pub fn count(&self, refusal: &ApiError) {
+        if matches!(refusal, ApiError::Denied(_) | ApiError::WrongToken) {
+            self.failures.with_label_values(&[refusal.code().as_str()]).inc();
+        }
+    }
+
+    pub fn tell(&self, page: &mut Page) {
+        self.limits.tell(page);
+        page.add(&self.failures);
+    }
+}

@@ -1,0 +1,56 @@
+//! What `jam host` tells its node through the data folder: its room, its account and its backups.
+
+use std::io;
+use std::path::Path;
+use std::time::UNIX_EPOCH;
+
+use jam_world::Disk;
+use serde::{Deserialize, Serialize};
+
+use super::files::read;
+
+const FILE: &str = "party";
+
+#[derive(Deserialize)]
+pub struct Hosted {
+    pub room: String,
+    /// Empty until the host has registered.
+    #[serde(with = "hex")]
+    pub person: Vec<u8>,
+}
+
+impl Hosted {
+    /// `None`: `jam host` does not run this node. Blocks.
+    pub fn read(disk: &dyn Disk, data: &Path) -> io::Result<Option<Self>> {
+        Ok(read(disk, &data.join(FILE))?.map(|text| serde_json::from_str(&text)).transpose()?)
+    }
+}
+
+/// The data folder of `jam host`, which contains that of its node.
+#[derive(Serialize)]
+pub struct HostFolder {
+    data: String,
+    /// When the newest backup of this cluster in it was written.
+    backup_unix: Option<u64>,
+}
+
+impl HostFolder {
+    /// `None`: `jam host` does not run this node. Blocks.
+    pub fn read(disk: &dyn Disk, data: &Path, cluster_id: &[u8]) -> io::Result<Option<Self>> {
+        if Hosted::read(disk, data)?.is_none() {
+            return Ok(None);
+        }
+        let data = std::path::absolute(data)?;
+        let Some(folder) = data.parent() else { return Ok(None) };
+        let files = match disk.list(&folder.join("backups")) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            listed => listed?,
+        };
+        let suffix = format!("-{:.8}.jam", hex::encode(cluster_id));
+        let own = files.iter().filter(|(name, _)| name.ends_with(&suffix));
+        let newest =
+            own.filter_map(|(_, file)| file.modified.duration_since(UNIX_EPOCH).ok()).max();
+        let backup_unix = newest.map(|since| since.as_secs());
+        Ok(Some(Self { data: folder.display().to_string(), backup_unix }))
+    }
+}

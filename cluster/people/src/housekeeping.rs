@@ -1,0 +1,74 @@
+//! What a node does about people without being asked.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::group::shard::Group;
+use jam_engine::task::poll;
+use tokio::time::sleep;
+
+use super::claim::{self, OnClaim};
+use super::directory::Directory;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A snapshot of a large state is much work, and anybody with an account can have somebody forgotten.
+const ERASE_EVERY: Duration = Duration::from_secs(600);
+
+/// Makes the admin token and commits claims, for as long as the node runs. A node that has founded its cluster makes the first claim,
+/// and tells `founder` of it.
+pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>) {
+    if founder.is_some()
+        && let Err(error) = directory.in_folder(claim::propose).await
+    {
+        tracing::warn!(%error, "could not write the first setup code; `jamd claim` makes one");
+    }
+    let mut may_remind = founder.is_none();
+    loop {
+        if let Err(error) = directory.load_admin_token().await {
+            tracing::debug!(%error, "there is no admin token yet");
+        }
+        poll::pause(POLL_INTERVAL).await;
+        directory.limits.sweep();
+        directory.sweep_approvals();
+        match claim::commit(&directory).await {
+            Ok(Some(secret)) => founder.take().into_iter().for_each(|tell| tell(secret)),
+            Ok(None) => {}
+            Err(error) => tracing::debug!(%error, "a setup code is not committed yet"),
+        }
+        may_remind = may_remind && !remind_of_setup(&directory).await;
+    }
+}
+
+/// After a restart, the first setup code may have expired or left the log. Returns whether the question is settled.
+async fn remind_of_setup(directory: &Directory) -> bool {
+    let has_operator = || directory.group.read(|shard| shard.people().has_operator());
+    if has_operator() {
+        return true;
+    }
+    let Ok(Some(data)) = directory.in_folder(claim::folder_with_claim).await else { return true };
+    let is_current = directory.catch_up().await.is_ok();
+    if is_current && !has_operator() {
+        tracing::info!(
+            "this cluster has no operator yet; for a new setup code, run as this node's user: jamd claim --data {}",
+            data.display()
+        );
+    }
+    is_current
+}
+
+/// After somebody was forgotten, replaces the snapshot and the log entries that have the name.
+pub async fn erase_forgotten(group: Group) {
+    // A node that starts does not know whether it had come to that.
+    let mut erased = 0;
+    loop {
+        poll::pause(POLL_INTERVAL).await;
+        let forgotten = group.read(|shard| shard.people().forgotten());
+        if forgotten > erased {
+            match group.snapshot_and_purge().await {
+                Ok(()) => erased = forgotten,
+                Err(error) => tracing::warn!(%error, "the log still has a name that was deleted"),
+            }
+            sleep(ERASE_EVERY).await;
+        }
+    }
+}

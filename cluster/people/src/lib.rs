@@ -1,0 +1,29 @@
+//! People, as a node sees them: it checks passwords and tokens, signs tokens, and proposes changes.
+//!
+//! [`jam_proto::people`] holds the state and judges rights. Here is what that can't do: keys, hashes, wall clocks, Unicode, files.
+//!
+//! **This crate is internal.** It is no interface for other programs, and any release may change it. Use `jam_cluster` instead.
+#![allow(missing_docs, reason = "items are public only for the other crates of the node")]
+#![cfg_attr(test, allow(clippy::disallowed_methods))]
+
+mod approvals;
+mod audit;
+pub mod claim;
+mod directory;
+mod files;
+pub mod hosted;
+mod housekeeping;
+mod limits;
+pub mod names;
+mod passwords;
+mod renewal;
+mod requester;
+mod song_tickets;
+pub mod ticket;
+pub mod tokens;
+
+pub use approvals::parse_code;
+pub use directory::Directory;
+pub use directory::Settings;
+pub use housekeeping::{erase_forgotten, keep_files};
+pub use requester::Requester;

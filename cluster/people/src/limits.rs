@@ -1,0 +1,303 @@
+//! How often a person, a device and an address may ask. Each node counts by itself.
+
+use std::hash::Hash;
+use std::net::IpAddr;
+use std::num::{NonZeroU32, NonZeroUsize};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use governor::clock::Clock;
+use governor::middleware::NoOpMiddleware;
+use governor::state::keyed::HashMapStateStore;
+use governor::{Quota, RateLimiter};
+use jam_engine::error::api_error::ApiError;
+use jam_engine::metrics::{Page, counters};
+use jam_proto::ids::{DeviceId, InviteId, PersonId};
+use lru::{DefaultHasher, LruCache};
+use prometheus::{IntCounter, IntCounterVec};
+use tokio::time::Instant;
+
+/// So many wrong passwords cost no time. Each further one doubles the wait, from a second on.
+const FREE_FAILURES: u32 = 3;
+const WAIT_MAX: Duration = Duration::from_secs(300);
+/// An address counts as guessing for so long after a failed [`Attempt`], under any name.
+const GUESSING_FOR: Duration = Duration::from_secs(60);
+const FAILURES_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
+
+/// An IPv4 address or an IPv6 /64; `None`: the request came over no connection.
+type Address = Option<IpAddr>;
+/// By the hash of a name and an address: how often the password was wrong, and when the next try may come.
+type Failures = LruCache<(blake3::Hash, Address), (u32, Instant)>;
+
+/// All limits.
+pub struct Limits {
+    /// Calls without a login or a valid invite.
+    pub address: Limit<Address>,
+    /// Logins at `/rest` with a password that the address has not used before.
+    pub app_logins: Limit<Address>,
+    /// Arrivals by one valid invite. The guests of a party share one address.
+    invite: Limit<InviteId>,
+    /// Polls of devices that wait for approval. They use up nothing that other logins need.
+    pub(crate) polls: Limit<Address>,
+    /// Codes that an account enters, and QR codes that it shows.
+    pub codes: Limit<PersonId>,
+    /// Refreshes.
+    pub device: Limit<DeviceId>,
+    /// Calls about accounts and invites. All unverified people count as one.
+    pub account: Limit<Option<PersonId>>,
+    /// Commands to rooms, in all sessions of a person.
+    pub commands: Limit<PersonId>,
+    /// Changes of the library and of what builds on it. All unverified people count as one.
+    pub library: Limit<Option<PersonId>>,
+    /// Reactions, by the text form of a `User`.
+    pub reactions: Limit<String>,
+    /// What looks through all rooms, whoever asks.
+    pub walks: Limit<()>,
+    /// The same, by one person.
+    pub own_walks: Limit<Option<PersonId>>,
+    /// Passwords that are tried for one name, from all addresses.
+    guesses: Limit<blake3::Hash>,
+    failures: Mutex<Failures>,
+    /// Passwords that are tried by all addresses that are guessing. A hash takes some 30 ms, so they get less than a tenth of a core.
+    guessers: Limit<()>,
+    /// By address: when its last failed [`Attempt`] ended.
+    wrong: Mutex<LruCache<Address, Instant>>,
+    limited: IntCounterVec,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        let limited = counters(
+            "jam_rate_limited_total",
+            "Requests that were told to come again later, by the limit that they met.",
+            "what",
+        );
+        let count = |label: &str| limited.with_label_values(&[label]);
+        Self {
+            address: Limit::new("logins from this address", count("address"), 100, 1000),
+            app_logins: Limit::new("app logins from this address", count("app_logins"), 20, 2000),
+            invite: Limit::new("guests by this link", count("invite"), 500, 100),
+            polls: Limit::new("waiting devices at this address", count("address"), 100, 50),
+            codes: Limit::new("device codes", count("account"), 10, 30_000),
+            device: Limit::new("new tokens for this device", count("device"), 20, 1000),
+            account: Limit::new("account requests", count("account"), 60, 500),
+            commands: Limit::new("commands of one person", count("commands"), 2000, 1),
+            library: Limit::new("changes of the library", count("library"), 2000, 10),
+            reactions: Limit::new("reactions", count("reactions"), 8, 1000),
+            walks: Limit::new("renames, exports and deletions", count("walks"), 10, 5000),
+            own_walks: Limit::new("renames and exports by you", count("walks"), 6, 60_000),
+            guesses: Limit::new("logins under this name", count("name"), 30, 2000),
+            failures: Mutex::new(LruCache::new(FAILURES_KEPT)),
+            guessers: Limit::new("wrong passwords at this node", count("guessers"), 20, 500),
+            wrong: Mutex::new(LruCache::new(FAILURES_KEPT)),
+            limited,
+        }
+    }
+}
+
+impl Limits {
+    /// Counts a login against its valid invite, or else its address. One guest who uses up a link's limit locks out no other.
+    pub fn take_login(&self, invite: Option<InviteId>, from: Address) -> Result<(), ApiError> {
+        let Some(invite) = invite else { return self.address.take(from) };
+        if self.invite.limiter.check_key(&invite).is_ok()
+            || self.address.limiter.check_key(&from).is_ok()
+        {
+            return Ok(());
+        }
+        self.invite.take(invite)
+    }
+
+    /// Whether an address has lately sent a wrong password, or hung up before the answer.
+    pub fn is_guessing(&self, from: Address) -> bool {
+        lock(&self.wrong).get(&from).is_some_and(|at| at.elapsed() < GUESSING_FOR)
+    }
+
+    /// Whether an address may try a password now. Those that are guessing share one limit, and leave the rest to the others.
+    pub fn expect_turn(&self, from: Address) -> Result<(), ApiError> {
+        if self.is_guessing(from) { self.guessers.take(()) } else { Ok(()) }
+    }
+
+    /// A password is about to be checked. It counts as wrong until [`Attempt::was_right`], so tries at the same time gain nothing.
+    pub fn try_password(&self, folded: &str, from: Address) -> Result<Attempt<'_>, ApiError> {
+        let (name, now) = (blake3::hash(folded.as_bytes()), Instant::now());
+        let mut failures = lock(&self.failures);
+        let (count, next) = failures.get_or_insert_mut((name, from), || (0, now));
+        if now < *next {
+            self.counter("wrong_password").inc();
+            return Err(limited("wrong passwords", *next - now));
+        }
+        self.guesses.take(name)?;
+        if let Some(doublings) = count.checked_sub(FREE_FAILURES) {
+            *next = now + Duration::from_secs(1 << doublings.min(16)).min(WAIT_MAX);
+        }
+        *count = count.saturating_add(1);
+        Ok(Attempt { limits: self, name, from, is_right: false })
+    }
+
+    /// Forgets those who have not asked for a while.
+    pub fn sweep(&self) {
+        self.address.limiter.retain_recent();
+        self.app_logins.limiter.retain_recent();
+        self.invite.limiter.retain_recent();
+        self.polls.limiter.retain_recent();
+        self.codes.limiter.retain_recent();
+        self.device.limiter.retain_recent();
+        self.account.limiter.retain_recent();
+        self.commands.limiter.retain_recent();
+        self.reactions.limiter.retain_recent();
+        self.own_walks.limiter.retain_recent();
+        self.guesses.limiter.retain_recent();
+    }
+
+    /// Of the requests that met a limit.
+    pub fn counter(&self, what: &str) -> IntCounter {
+        self.limited.with_label_values(&[what])
+    }
+
+    pub fn tell(&self, page: &mut Page) {
+        page.add(&self.limited);
+    }
+}
+
+/// One check of a password. It fails unless [`Self::was_right`] ends it, and its address then counts as guessing.
+/// A caller who hangs up fails, too, because it has taken a place in the line.
+pub struct Attempt<'a> {
+    limits: &'a Limits,
+    name: blake3::Hash,
+    from: Address,
+    is_right: bool,
+}
+
+impl Attempt<'_> {
+    pub fn was_right(mut self) {
+        self.is_right = true;
+    }
+}
+
+impl Drop for Attempt<'_> {
+    fn drop(&mut self) {
+        if self.is_right {
+            lock(&self.limits.failures).pop(&(self.name, self.from));
+        } else {
+            lock(&self.limits.wrong).put(self.from, Instant::now());
+        }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// One limit, for each key by itself.
+pub struct Limit<K: Hash + Eq + Clone> {
+    what: &'static str,
+    refused: IntCounter,
+    limiter: RateLimiter<K, HashMapStateStore<K, DefaultHasher>, Since, NoOpMiddleware<Duration>>,
+}
+
+impl<K: Hash + Eq + Clone> Limit<K> {
+    /// `burst` at once, and then one in `every_ms`.
+    fn new(what: &'static str, refused: IntCounter, burst: u32, every_ms: u64) -> Self {
+        let quota = Quota::with_period(Duration::from_millis(every_ms)).zip(NonZeroU32::new(burst));
+        let (quota, burst) = quota.expect("neither is 0");
+        // Seeded at random, as the standard one is, and quicker: each command of a person takes from a limit.
+        let (clock, hasher) = (Since(Instant::now()), DefaultHasher::default());
+        let limiter =
+            RateLimiter::hashmap_with_clock_and_hasher(quota.allow_burst(burst), clock, hasher);
+        Self { what, refused, limiter }
+    }
+
+    /// Counts a request, or says when it may come again.
+    pub fn take(&self, key: K) -> Result<(), ApiError> {
+        self.limiter.check_key(&key).map_err(|later| {
+            self.refused.inc();
+            limited(self.what, later.wait_time_from(self.limiter.clock().now()))
+        })
+    }
+}
+
+fn limited(what: &'static str, wait: Duration) -> ApiError {
+    ApiError::RateLimited { what, wait_ms: wait.as_micros().div_ceil(1000).max(1) as u64 }
+}
+
+/// Tokio's clock, which a simulation drives.
+struct Since(Instant);
+
+impl Clock for Since {
+    type Instant = Duration;
+
+    fn now(&self) -> Duration {
+        self.0.elapsed()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    fn from(last: u8) -> Address {
+        Some([192, 0, 2, last].into())
+    }
+
+    fn wait_ms<T>(taken: Result<T, ApiError>) -> u64 {
+        taken.err().map_or(0, |refusal| refusal.wait_ms().expect("it says when"))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn guests_count_against_their_link_before_their_address() {
+        let (limits, link) = (Limits::default(), Some(InviteId([1; 16])));
+        assert!((0..500).all(|_| limits.take_login(link, from(1)).is_ok()));
+        assert!((0..100).all(|_| limits.take_login(None, from(1)).is_ok()));
+        assert_eq!([link, None].map(|link| wait_ms(limits.take_login(link, from(1)))), [100, 1000]);
+        assert_eq!(limits.take_login(link, from(2)), Ok(()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn who_asks_too_often_is_told_when_to_come_again() {
+        let limits = Limits::default();
+        assert!((0..100).all(|_| limits.address.take(from(1)).is_ok()));
+        assert_eq!([1, 2].map(|last| wait_ms(limits.address.take(from(last)))), [1000, 0]);
+        advance(Duration::from_secs(1)).await;
+        assert_eq!(limits.address.take(from(1)), Ok(()));
+        assert_eq!(limits.address.refused.get(), 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn addresses_that_guess_share_a_limit_that_binds_nobody_else() {
+        let limits = Limits::default();
+        [1, 2].into_iter().for_each(|last| drop(limits.try_password("ann", from(last))));
+        assert!((0..20).all(|_| limits.expect_turn(from(1)).is_ok()));
+        assert_eq!([2, 3].map(|last| wait_ms(limits.expect_turn(from(last)))), [500, 0]);
+        advance(GUESSING_FOR).await;
+        assert!((0..100).all(|_| limits.expect_turn(from(1)).is_ok()), "it was forgiven");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn wrong_passwords_slow_down_their_own_address() {
+        let (limits, mut waits) = (Limits::default(), Vec::new());
+        for _ in 0..9 {
+            let wait = wait_ms(limits.try_password("ann", from(1)));
+            advance(Duration::from_millis(wait)).await;
+            waits.push(wait);
+        }
+        assert_eq!(waits, [0, 0, 0, 0, 1000, 0, 2000, 0, 4000]);
+        assert_eq!([1, 2].map(|last| wait_ms(limits.try_password("ann", from(last)))), [0, 0]);
+        advance(WAIT_MAX).await;
+        limits.try_password("ann", from(1)).expect("it has waited").was_right();
+        assert_eq!(wait_ms(limits.try_password("ann", from(1))), 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn who_hangs_up_before_the_answer_is_guessing() {
+        let limits = Limits::default();
+        let [stays, hangs_up] =
+            [1, 2].map(|last| limits.try_password("ann", from(last)).expect("a first try"));
+        let guessing = || [1, 2].map(|last| limits.is_guessing(from(last)));
+        assert_eq!(guessing(), [false, false], "others behind the same address may log in");
+        stays.was_right();
+        drop(hangs_up);
+        assert_eq!(guessing(), [false, true]);
+    }
+}

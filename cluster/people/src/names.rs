@@ -1,0 +1,99 @@
+//! The forms by which names are compared. They depend on the Unicode tables of a build, so the log holds them.
+
+use caseless::Caseless;
+use jam_engine::error::api_error::ApiError;
+use jam_proto::author::FORGOTTEN_NAME;
+use jam_proto::ids::check_user_name;
+use jam_proto::wire::log::v1::Name;
+use unicode_normalization::UnicodeNormalization;
+use unicode_security::{GeneralSecurityProfile, RestrictionLevel, RestrictionLevelDetection};
+
+/// Reads a name that somebody wants to have.
+///
+/// # Errors
+/// If it is too long, or could be taken for another one: by characters that are not meant for names, or by mixed scripts (UTS #39).
+pub fn parse(typed: &str) -> Result<Name, ApiError> {
+    check_user_name(typed)?;
+    let shown = normalize(typed);
+    check_user_name(&shown)?;
+    let invalid = |why: String| Err(ApiError::Invalid(why));
+    let letters: String = shown.chars().filter(|letter| *letter != ' ').collect();
+    if let Some(odd) = letters.chars().find(|letter| !letter.identifier_allowed()) {
+        let odd = odd.escape_debug();
+        return invalid(format!(
+            "a name can't contain emoji or other special characters (found '{odd}'); use letters, digits, spaces and - _ . '"
+        ));
+    }
+    if !letters.as_str().check_restriction_level(RestrictionLevel::HighlyRestrictive) {
+        return invalid("a name can't mix scripts, such as Latin and Cyrillic; use one".to_owned());
+    }
+    let folded = fold(&shown);
+    // `Iris` looks like `lris` only as it is written.
+    let mut skeletons = vec![skeleton(&folded), skeleton(&skeleton(&shown))];
+    skeletons.dedup();
+    if [FORGOTTEN_NAME, "the cluster"].iter().any(|own| skeletons.contains(&skeleton(own))) {
+        return invalid(format!("Jam uses the name '{shown}' itself; choose another one"));
+    }
+    Ok(Name { shown, folded, skeletons })
+}
+
+/// What an account is found by, however its name is typed.
+pub fn fold(typed: &str) -> String {
+    normalize(typed).chars().default_case_fold().nfkc().collect()
+}
+
+fn normalize(typed: &str) -> String {
+    typed.nfkc().collect::<String>().split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn skeleton(name: &str) -> String {
+    unicode_security::skeleton(name).default_case_fold().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn are_confused(one: &str, other: &str) -> bool {
+        let [one, other] = [one, other].map(|name| parse(name).expect(name).skeletons);
+        one.iter().any(|skeleton| other.contains(skeleton))
+    }
+
+    #[test]
+    fn a_name_is_found_however_it_is_typed() {
+        for (one, other) in [("Ann", "ＡＮＮ"), ("Strauß", "STRAUSS"), ("Zoë B", " zoe\u{308}  b ")]
+        {
+            assert_eq!(fold(one), fold(other));
+            assert!(are_confused(one, other), "{one}");
+        }
+    }
+
+    #[test]
+    fn a_refused_character_is_escaped_only_if_it_is_unprintable() {
+        for (name, shown) in [("Ann 🎉", "(found '🎉')"), ("A\u{e000}", r"(found '\u{e000}')")]
+        {
+            let Err(error) = parse(name) else { panic!("{name} was accepted") };
+            assert!(error.to_string().contains(shown), "{error}");
+        }
+    }
+
+    #[test]
+    fn names_that_look_alike_share_a_skeleton() {
+        for (one, other) in [("Iris", "lris"), ("bob", "B0B"), ("BOB", "ВОВ"), ("Tom", "Torn")] {
+            assert!(are_confused(one, other), "{one} and {other}");
+        }
+        for (one, other) in [("Ann", "Anna"), ("山田たろう", "山田"), ("O'Neil", "Jean-Luc")]
+        {
+            assert!(!are_confused(one, other), "{one} and {other}");
+        }
+    }
+
+    #[test]
+    fn what_could_deceive_is_refused() {
+        for name in
+            ["", " ", "аnn", "an\u{200b}n", "an\u{200d}n", "\u{202e}nna", "a\nb", "S0meone", "ﷺﷺﷺ"]
+        {
+            assert!(parse(name).is_err(), "{name:?}");
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! New access tokens without a new refresh token, which would be a write on every node and on the device.
+//!
+//! A page has a renewal credential, which also works at a node that its cookie does not reach. A credential is signed like an access token, but for another audience, so neither is accepted as the other. It names a device and
+//! the person's generation, so whatever ends that login revokes it.
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::people::Denial;
+use jam_proto::people::secrets::RefreshToken;
+use jam_proto::time::Flicks;
+use jam_proto::wire::v1::Login;
+
+use super::Directory;
+use super::tokens::{LIFETIME_SECS, Payload, renewal_audience};
+
+/// Counted from the last use of the cookie. Using the credential does not extend it.
+const RENEWAL_SECS: i64 = 24 * 3600;
+
+impl Directory {
+    /// For a program that keeps running. A copy of its login file soon lacks a valid access token, and must then use the refresh token,
+    /// by which the theft is found.
+    pub async fn extend(&self, refresh: RefreshToken, access: &str) -> Result<Login, ApiError> {
+        let payload = self.verify(access.as_bytes())?.payload;
+        let claims = payload.claims().filter(|_| payload.exp > self.now_unix());
+        let claims = claims.ok_or(Denial::TokenExpired)?;
+        self.limits.device.take(claims.device)?;
+        self.catch_up().await?;
+        let person = self.group.read(|shard| {
+            let person = shard.people().holder(&claims)?;
+            let device = person.devices.get(&claims.device).ok_or(Denial::LoggedOut)?;
+            let age = shard.aged(shard.last_stamp()).since(device.seen);
+            let is_current = device.refresh.last() == Some(&refresh.hash());
+            let may_extend = is_current && age < Flicks::from_secs(RENEWAL_SECS);
+            may_extend.then(|| person.summary()).ok_or(Denial::TokenExpired)
+        })?;
+        let expires_unix = self.now_unix() + i64::from(LIFETIME_SECS);
+        Ok(Login {
+            access_token: self.signer().await?(payload.grant, expires_unix),
+            lifetime_secs: LIFETIME_SECS,
+            person: Some(person),
+            ..Login::default()
+        })
+    }
+
+    /// A credential for the device of a login that this node has just granted.
+    pub async fn renewal_for(&self, login: &Login) -> Result<String, ApiError> {
+        let grant = self.verify(login.access_token.as_bytes())?.payload.grant;
+        let sign = self.signer_for(renewal_audience(self.group.cluster_id())).await?;
+        Ok(sign(grant, self.now_unix() + RENEWAL_SECS))
+    }
+
+    /// A new access token, and the credential signed by this node, because the node that signed it may be removed.
+    pub async fn renew(&self, credential: &str) -> Result<(Login, String), ApiError> {
+        let key_of = |node| self.group.read(|shard| shard.key_of(node));
+        let verified = self.renewals.verify(credential.as_bytes(), key_of);
+        let payload = verified.map_err(|_| Denial::LoggedOut)?.payload;
+        let Payload { grant, exp, .. } = payload;
+        let claims = payload.claims().filter(|_| exp > self.now_unix()).ok_or(Denial::LoggedOut)?;
+        self.limits.device.take(claims.device)?;
+        // A logout that any node has acknowledged must count.
+        self.catch_up().await?;
+        let person =
+            self.group.read(|shard| shard.people().holder(&claims).map(|it| it.summary()))?;
+        let access_token = self.signer().await?(grant, self.now_unix() + i64::from(LIFETIME_SECS));
+        let login = Login {
+            access_token,
+            lifetime_secs: LIFETIME_SECS,
+            person: Some(person),
+            ..Login::default()
+        };
+        Ok((login, self.signer_for(renewal_audience(self.group.cluster_id())).await?(grant, exp)))
+    }
+}

@@ -1,0 +1,206 @@
+//! Who makes a request that was let in, for the services that judge by room or by track.
+
+use std::sync::Arc;
+
+use http::Extensions;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::task::opaque::Opaque;
+use jam_proto::author::Author;
+use jam_proto::command::{Command, RoomCommand};
+use jam_proto::ids::{PersonId, RoomCode, TrackId};
+use jam_proto::people::rights::{Circumstances, Claims, Need, Principal};
+use jam_proto::people::{Actor, Denial, Kind, Person};
+use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::people_change;
+
+use super::directory::Directory;
+
+/// Who asks. The default is a node, who may enter every room and hear every track.
+#[derive(Clone, Default)]
+pub struct Requester(Option<(Opaque<Directory>, Principal)>);
+
+impl Requester {
+    pub fn new(directory: Arc<Directory>, principal: Principal) -> Self {
+        Self(Some((directory.into(), principal)))
+    }
+
+    /// As the admission has found.
+    pub fn of(extensions: &Extensions) -> Self {
+        extensions.get().cloned().unwrap_or_default()
+    }
+
+    pub fn actor(&self) -> Actor {
+        match self.0 {
+            Some((_, Principal::Person(claims))) => Actor::Device(claims.device),
+            Some((_, Principal::Admin)) => Actor::Admin,
+            Some((_, Principal::Unverified)) | None => Actor::Anonymous,
+        }
+    }
+
+    /// Who has logged in.
+    pub fn person(&self) -> Option<PersonId> {
+        self.login().map(|(_, claims)| claims.person)
+    }
+
+    /// What somebody who has logged in is called now.
+    pub fn author(&self) -> Result<Option<Author>, ApiError> {
+        self.look(|person| person.author.clone())
+    }
+
+    pub fn is_guest(&self) -> Result<bool, ApiError> {
+        Ok(self.look(|person| person.kind)? == Some(Kind::Guest))
+    }
+
+    /// The id of somebody who has logged in and is no guest.
+    pub fn account(&self) -> Result<PersonId, ApiError> {
+        match self.is_guest()? {
+            true => Err(Denial::NeedsAccount.into()),
+            false => Ok(self.person().ok_or(Denial::NeedsLogin)?),
+        }
+    }
+
+    /// Whether they may operate the cluster.
+    pub fn operates(&self, state: &Shard) -> bool {
+        // The admission has checked the age of the token.
+        let node = Circumstances { now_unix: 0, has_quorum: true };
+        self.0.as_ref().is_none_or(|(_, principal)| {
+            state.people().allows(principal, Need::Operate, node).is_ok()
+        })
+    }
+
+    /// The id of a guest; `None` for everybody else.
+    pub fn guest(&self) -> Option<PersonId> {
+        self.person().filter(|_| self.is_guest() == Ok(true))
+    }
+
+    /// For an open stream: it lasts as long as the login does, however old its token is.
+    pub fn expect_logged_in(&self) -> Result<(), ApiError> {
+        self.look(|_| ()).map(drop)
+    }
+
+    /// By what this node has applied.
+    pub fn may_enter(&self, room: &RoomCode) -> bool {
+        self.judge(&|state, _| state.may_enter(self.person(), room)).is_ok()
+    }
+
+    /// By what this node has applied.
+    pub fn may_hear(&self, track: TrackId) -> bool {
+        self.judge(&|state, person| hears(state, person, track)).is_ok()
+    }
+
+    /// Whether the log names them as an uploader of a track.
+    pub fn has_uploaded(&self, track: TrackId) -> bool {
+        self.look(|person| person.uploads.contains(&track)) == Ok(Some(true))
+    }
+
+    /// A stream asks this again before each message.
+    pub async fn expect_enter(&self, room: &RoomCode) -> Result<(), ApiError> {
+        self.require(&|state, _| state.may_enter(self.person(), room)).await
+    }
+
+    pub async fn expect_hear(&self, track: TrackId) -> Result<(), ApiError> {
+        self.require(&|state, person| hears(state, person, track)).await
+    }
+
+    /// The signed URL of a track that they may hear. A request that came with a signature gets none, so a cache can't renew its own.
+    pub fn cdn_url(&self, track: TrackId) -> Option<String> {
+        let (directory, _) = self.0.as_ref()?;
+        directory.signed_url(track).map(|(url, _)| url)
+    }
+
+    /// Of one more song, of so many bytes.
+    pub async fn expect_upload(&self, bytes: u64) -> Result<(), ApiError> {
+        self.require(&|state, person| person.map_or(Ok(()), |it| state.may_upload(it.id, bytes)))
+            .await
+    }
+
+    /// Counts a command or a new session against the person's limit.
+    pub fn take_turn(&self) -> Result<(), ApiError> {
+        self.login()
+            .map_or(Ok(()), |(directory, claims)| directory.limits.commands.take(claims.person))
+    }
+
+    /// What is judged of a command before it is proposed. `apply` judges the sender's rights again.
+    pub async fn expect_send(&self, sent: &RoomCommand, now: SharedTime) -> Result<(), ApiError> {
+        self.take_turn()?;
+        self.require(&|state, person| {
+            match person.map(|sender| may_send(state, sender, sent, now)) {
+                // A repeat gets its first reply, also if the sender has lost the right since.
+                Some(Err(denial)) if !state.is_settled(sent) => Err(denial),
+                _ => Ok(()),
+            }
+        })
+        .await
+    }
+
+    /// They have sent all bytes of a track, and may hear it from now on.
+    pub async fn uploaded(&self, track: TrackId) -> Result<(), ApiError> {
+        let Some((directory, _)) = self.login() else { return Ok(()) };
+        directory.change(self.actor(), people_change::Kind::Uploaded(track.to_wire())).await
+    }
+
+    /// A no counts only from a node that has caught up: the right may be a moment old.
+    async fn require(&self, rule: Rule<'_>) -> Result<(), ApiError> {
+        match (self.judge(rule), &self.0) {
+            // These two are for good.
+            (Err(denial @ (Denial::LoggedOut | Denial::RoomClosed)), _) => Err(denial.into()),
+            (Err(_), Some((directory, _))) => {
+                // Boxed, so that the usual way needs no large future.
+                Box::pin(directory.catch_up()).await?;
+                Ok(self.judge(rule)?)
+            }
+            (judged, _) => Ok(judged?),
+        }
+    }
+
+    fn judge(&self, rule: Rule<'_>) -> Result<(), Denial> {
+        let Some((directory, _)) = &self.0 else { return Ok(()) };
+        directory.group.read(|state| {
+            rule(state, self.login().map(|(_, claims)| state.people().holder(claims)).transpose()?)
+        })
+    }
+
+    fn look<T>(&self, look: impl FnOnce(&Person) -> T) -> Result<Option<T>, ApiError> {
+        let Some((directory, claims)) = self.login() else { return Ok(None) };
+        Ok(Some(directory.group.read(|state| state.people().holder(claims).map(look))?))
+    }
+
+    fn login(&self) -> Option<(&Directory, &Claims)> {
+        match &self.0 {
+            Some((directory, Principal::Person(claims))) => Some((&**directory, claims)),
+            _ => None,
+        }
+    }
+}
+
+/// Judges a person; `None`: an unverified one.
+type Rule<'a> = &'a (dyn Fn(&Shard, Option<&Person>) -> Result<(), Denial> + Sync);
+
+fn may_send(
+    state: &Shard,
+    sender: &Person,
+    sent: &RoomCommand,
+    now: SharedTime,
+) -> Result<(), Denial> {
+    state.may(Some(sender), &sender.author, &sent.room, &sent.command, now)?;
+    match &sent.command {
+        Command::Enqueue { track, .. } => hears(state, Some(sender), *track),
+        // Among people with logins, a name that nobody has is a slip.
+        Command::Member { person: whom, .. }
+            if whom.id().is_none()
+                && state.room(&sent.room).is_some_and(|room| !room.mentions(whom)) =>
+        {
+            Err(Denial::PersonUnknown)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Who may not hear a track does not learn whether the cluster has it.
+fn hears(state: &Shard, person: Option<&Person>, track: TrackId) -> Result<(), Denial> {
+    person
+        .is_none_or(|person| state.may_hear(person.id, &track))
+        .then_some(())
+        .ok_or(Denial::TrackGone)
+}

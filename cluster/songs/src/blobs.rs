@@ -1,0 +1,320 @@
+//! The bytes of songs: stored here, copied to the other nodes, and fetched from them.
+//!
+//! A song is acknowledged when a majority of the voters holds it durably *and* the log has committed it;
+//! so any majority that elects a leader has its bytes too. A node outside that majority fetches what it lacks
+//! as soon as it applies the commit. Bytes are named by their hash and checked against it before
+//! they count, so it never matters which node they came from. They are checked again for as long as they are kept, and
+//! repaired from another node.
+//!
+//! Copies of library songs that no room has queued may be deferred: on fewer nodes, until the others have fetched them in the
+//! background (`essential.rs`, `throttle.rs`).
+//!
+//! On an edge, and while the song store is the home of songs (`home.rs`), the disk is a cache instead (`cache.rs`).
+
+mod ahead;
+mod arriving;
+mod backlog;
+mod cache;
+mod commit;
+mod copy;
+mod demand;
+mod derived;
+mod error;
+mod essential;
+mod fetch;
+mod gc;
+mod gone;
+mod home;
+mod inventory;
+mod judge;
+mod lifecycle;
+mod lock;
+mod metrics;
+mod mirror;
+mod peers;
+mod reserve;
+mod scrub;
+mod serve;
+mod slots;
+mod store;
+mod throttle;
+mod unfinished;
+mod unnamed;
+mod upload;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use jam_proto::ids::{ContentHash, TrackId};
+use jam_proto::shard::{Outcome, Shard};
+use jam_proto::wire::log::v1::SetDeferred;
+use jam_proto::wire::v1::Track;
+use jam_world::{File, World};
+use tokio::sync::{Notify, Semaphore, mpsc, watch};
+use tonic::Status;
+use tonic::metadata::MetadataMap;
+
+pub use error::SongError;
+pub use mirror::{
+    Data, Listing, Mirror, MirrorError, MirrorStore, MirrorTiming, ObjectMirror, Stored,
+};
+pub use scrub::Pace;
+
+pub use home::home_service;
+pub use inventory::{Inventory, inventory_service};
+pub use reserve::Space;
+pub use serve::peer_service;
+pub use slots::Origin;
+pub use store::SONGS;
+pub(crate) use store::has_hash;
+pub use store::{Store, UNFINISHED_KEPT};
+pub use upload::{Added, Received};
+
+use crate::packs::PackStore;
+use crate::packs::Rendition;
+use gone::{Gone, Want};
+use lock::LockKind;
+use metrics::BlobMetrics;
+use peers::Peers;
+use slots::Slots;
+
+/// A node, as far as songs go.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Neighbour {
+    /// Its node id.
+    pub id: u64,
+    /// Where it is reached.
+    pub address: String,
+    /// Whether a copy there counts for the majority.
+    pub voter: bool,
+    /// Its place was given to another node: nobody waits for this one any more.
+    pub is_replaced: bool,
+}
+
+/// Why a song is copied from its source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// A person or a room waits for it, so it goes to a majority at once.
+    Wanted,
+    /// Nobody waits, so the other nodes may fetch it in the background.
+    Ahead,
+}
+
+/// What songs need from the rest of the node.
+#[tonic::async_trait]
+pub trait NodeContext: Send + Sync + 'static {
+    /// This node's id.
+    fn own_id(&self) -> u64;
+    /// All members, this node among them.
+    fn members(&self) -> Vec<Neighbour>;
+    /// The committed track, as far as this node has applied the log.
+    fn track(&self, id: &TrackId) -> Option<Track>;
+    /// The committed bytes that hold a track at one of its qualities.
+    fn bytes_of(&self, of: Rendition) -> Option<ContentHash> {
+        Blobs::bytes_in(&self.track(&of.track)?, of)
+    }
+    /// The length of committed bytes: a track's own, or what was made of one.
+    fn blob(&self, hash: &ContentHash) -> Option<u64> {
+        self.track(&hash.track()).map(|track| track.bytes)
+    }
+    /// Whether a committed track is marked as lost: then its bytes are as good as new.
+    fn is_lost(&self, _id: &TrackId) -> bool {
+        false
+    }
+    /// Commits a track whose bytes these nodes hold durably, a majority of the voters; answers with the one that is committed
+    /// (the first one wins). The code `too_few_copies` of an error says that the leader counts fewer voters among them.
+    async fn register(&self, track: Track, holders: Vec<u64>) -> Result<Track, Status>;
+    /// Returns when this node has applied all that was acknowledged anywhere before the call.
+    async fn catch_up(&self) -> Result<(), Status>;
+    /// All committed bytes, as far as this node has applied the log: their hashes and lengths.
+    fn blobs(&self) -> Vec<(ContentHash, u64)>;
+    /// The bytes that rooms need, the soonest first. May take long.
+    fn queued(&self) -> Vec<ContentHash> {
+        Vec::new()
+    }
+    /// The applied state. Without one, no copy is deferred.
+    fn state(&self) -> Option<Shard> {
+        None
+    }
+    /// Commits a change of the deferred tracks.
+    async fn set_deferred(&self, _set: SetDeferred) -> Result<Outcome, Status> {
+        Err(Status::unimplemented("this node defers no copies"))
+    }
+    /// The term in which this node leads and has a live lease, if it does.
+    fn leads_in(&self) -> Option<u64>;
+    /// Puts into a call to `node` what it wants to see: the token, and who calls whom.
+    fn sign(&self, node: u64, metadata: &mut MetadataMap) -> Result<(), Status>;
+    /// Checks the same on a call from another node: a copy must not count that lies in a foreign or a
+    /// wiped folder.
+    fn admit(&self, metadata: &MetadataMap) -> Result<(), Status>;
+}
+
+/// The songs of a node.
+pub struct Blobs {
+    world: World,
+    store: Arc<Store>,
+    /// What the songs are cut into.
+    packs: Arc<PackStore>,
+    cluster: Arc<dyn NodeContext>,
+    peers: Peers,
+    pace: Pace,
+    /// The file that says where the scrub continues after a restart.
+    scrub_position: PathBuf,
+    metrics: BlobMetrics,
+    /// Where songs are kept besides, if anywhere.
+    mirror: Option<Mirror>,
+    is_edge: bool,
+    home: watch::Sender<home::Home>,
+    /// Why the store that songs depend on can't be used.
+    outage: watch::Sender<Option<String>>,
+    cache: cache::Cache,
+    /// Committed songs that this node lacks.
+    wanted: Mutex<BTreeMap<ContentHash, Want>>,
+    wake: Notify,
+    /// Songs whose copy here gave wrong bytes, as somebody says.
+    doubted: Mutex<BTreeSet<ContentHash>>,
+    wake_doubt: Notify,
+    /// Songs that the log has forgotten, and whose bytes may be here.
+    forgotten: Mutex<BTreeSet<ContentHash>>,
+    wake_gc: Notify,
+    /// Forgotten songs that are still here.
+    released: Mutex<BTreeSet<ContentHash>>,
+    evictor: OnceLock<mpsc::Sender<reserve::Shortage>>,
+    throttle: throttle::Throttle,
+    /// Tells this process from earlier ones, which numbered their copies differently.
+    process: u64,
+    /// Wakes whoever waits for a track to be applied here.
+    applied: Notify,
+    /// Uploads that are judged here, and that the others copy meanwhile.
+    unjudged: Mutex<BTreeMap<ContentHash, Arc<dyn File>>>,
+    /// Songs that are copied here while another node judges them, and who is to hear that somebody wants them.
+    ahead: Mutex<BTreeMap<ContentHash, Arc<Notify>>>,
+    /// Songs that are decoded at once to be inspected.
+    inspecting: Semaphore,
+    /// Uploads that are judged while they come.
+    early: Arc<Semaphore>,
+    /// Uploads that are received at once.
+    receiving: Slots,
+}
+
+/// Inspecting takes a core, and a node has other things to do.
+const INSPECTED_AT_ONCE: usize = 2;
+/// Uploads that are judged while they come: their threads wait for slow lines.
+const EARLY_AT_ONCE: usize = 2;
+
+impl Blobs {
+    /// Opens the songs in a node's data folder. [`Blobs::run`] then keeps them complete.
+    pub fn open(
+        world: &World,
+        data: &Path,
+        cluster: Arc<dyn NodeContext>,
+        packs: Arc<PackStore>,
+        pace: Pace,
+        mirror: Option<Mirror>,
+    ) -> io::Result<Arc<Self>> {
+        Ok(Arc::new(Self {
+            world: world.clone(),
+            store: Arc::new(Store::open(world, data, packs.room.clone())?),
+            packs,
+            is_edge: jam_proto::place::is_edge(cluster.own_id()),
+            home: watch::Sender::default(),
+            outage: watch::Sender::default(),
+            cache: cache::Cache::new(),
+            cluster,
+            peers: Peers::new(world),
+            pace,
+            scrub_position: data.join("scrub-position"),
+            metrics: BlobMetrics::default(),
+            mirror,
+            wanted: Mutex::default(),
+            wake: Notify::new(),
+            doubted: Mutex::default(),
+            wake_doubt: Notify::new(),
+            forgotten: Mutex::default(),
+            wake_gc: Notify::new(),
+            released: Mutex::default(),
+            evictor: OnceLock::new(),
+            throttle: throttle::Throttle::default(),
+            process: rand::random(),
+            applied: Notify::new(),
+            unjudged: Mutex::default(),
+            ahead: Mutex::default(),
+            inspecting: Semaphore::new(INSPECTED_AT_ONCE),
+            early: Arc::new(Semaphore::new(EARLY_AT_ONCE)),
+            receiving: Slots::default(),
+        }))
+    }
+
+    /// A track is committed, or what was made of it: what of it is not here is fetched.
+    pub fn want_all(&self, track: &Track) {
+        let derived = track.derived.iter().map(|one| (&one.id, one.bytes));
+        for (id, bytes) in std::iter::once((&track.id, track.bytes)).chain(derived) {
+            let Ok(id) = ContentHash::from_wire(id) else { continue };
+            self.store.note_committed(&id);
+            self.want(&id, bytes);
+            if let Some(mirror) = &self.mirror {
+                mirror.owe(id);
+            }
+        }
+        self.applied.notify_waiters();
+    }
+
+    /// Bytes are committed: if they are not here, they are fetched, unless the disk is a cache. Quick: may be called for each
+    /// applied entry, and again for all of them at the start and after a snapshot.
+    pub fn want(&self, id: &ContentHash, bytes: u64) {
+        let copy = self.store.copy(id);
+        if copy.is_none() && self.is_cache() {
+            return;
+        }
+        if copy.is_none_or(|copy| copy.bytes != bytes) {
+            // Cut off, maybe: what is fetched takes its place.
+            let damaged = copy.is_some_and(|copy| self.store.disown(id, copy));
+            if damaged {
+                self.metrics.damaged();
+            }
+            // Somebody may have it from now on, whatever was said before.
+            self.wanted().entry(*id).or_insert(Want::new(bytes, damaged)).gone = Gone::No;
+            self.wake.notify_one();
+        }
+    }
+
+    /// Committed songs that this node lacks.
+    pub fn missing(&self) -> Vec<ContentHash> {
+        self.wanted().keys().copied().collect()
+    }
+
+    /// Whether all these are here, whole and durable.
+    pub fn holds_every<'a>(&self, tracks: impl IntoIterator<Item = &'a ContentHash>) -> bool {
+        tracks.into_iter().all(|id| self.store.held(id).is_some())
+    }
+
+    /// Runs what blocks where it may.
+    async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, SongError> + Send + 'static,
+    ) -> Result<T, SongError> {
+        self.world.blocking(work).await.map_err(SongError::Disk)?
+    }
+
+    /// As [`Blobs::blocking`], at background priority: for long work that nobody waits for.
+    async fn heavy<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, SongError> + Send + 'static,
+    ) -> Result<T, SongError> {
+        self.world.heavy(work).await.map_err(SongError::Disk)?
+    }
+
+    fn wanted(&self) -> MutexGuard<'_, BTreeMap<ContentHash, Want>> {
+        self.wanted.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn doubted(&self) -> MutexGuard<'_, BTreeSet<ContentHash>> {
+        self.doubted.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn forgotten(&self) -> MutexGuard<'_, BTreeSet<ContentHash>> {
+        self.forgotten.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,140 @@
+//! Copies a song to a majority before it is committed.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::task::request;
+use jam_proto::error_code::{ErrorCode, never_sent};
+use jam_proto::ids::ContentHash;
+use jam_proto::place;
+use jam_proto::wire::peer::v1::HoldRequest;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use tonic::Status;
+use tonic::metadata::MetadataValue;
+
+use super::peers::{BACKGROUND_HEADER, TO_STORE_HEADER, signed};
+use super::throttle::Urgency;
+use super::{Blobs, Neighbour, SongError};
+
+/// A node that copies says so at least once a second; one that says nothing for this long is not waited for.
+const STALL_TIMEOUT: Duration = Duration::from_secs(5);
+
+impl Blobs {
+    /// As [`Blobs::copy_to_majority`]. If the song store is the home of songs, the file is also verified there.
+    pub(super) async fn make_durable(
+        self: &Arc<Self>,
+        id: ContentHash,
+        bytes: u64,
+        urgency: Urgency,
+    ) -> Result<Vec<u64>, SongError> {
+        let _lease = self.lease(id);
+        let holders = self.copy_to_majority(id, bytes, urgency).await?;
+        if !self.home().is_store {
+            return Ok(holders);
+        }
+        if !self.is_edge {
+            return Box::pin(self.ensure_stored(id)).await.map(|()| holders);
+        }
+        // An edge has no credentials for the store.
+        let mut failure = SongError::Unreachable(id);
+        for node in self.others() {
+            if holders.contains(&node.id) {
+                match self.hold_at(&node, id, bytes, Some(TO_STORE_HEADER)).await {
+                    Ok(()) => return Ok(holders),
+                    Err(status) => failure = SongError::Relayed(status),
+                }
+            }
+        }
+        Err(failure)
+    }
+
+    /// Returns once a majority of the voters, this node counted if it votes, holds the song durably, with the nodes that do.
+    /// A voter whose place was given away does not count: it will lose its vote. The rest go on copying.
+    async fn copy_to_majority(
+        self: &Arc<Self>,
+        id: ContentHash,
+        bytes: u64,
+        urgency: Urgency,
+    ) -> Result<Vec<u64>, SongError> {
+        let members = self.cluster.members();
+        let own = self.cluster.own_id();
+        let voters = members.iter().filter(|node| node.voter).count();
+        let needed = voters / 2 + 1;
+        let mut copies = members.iter().filter(|node| node.voter && node.id == own).count();
+        let mut holders = vec![own];
+        let header = (urgency == Urgency::Later).then_some(BACKGROUND_HEADER);
+        let (mut full, mut under_way) = (None, JoinSet::new());
+        for node in members.into_iter().filter(|node| node.id != own && !place::is_edge(node.id)) {
+            // A learner fetches it in its own order, after the songs that it needs for its vote.
+            if urgency == Urgency::Later && !node.voter {
+                continue;
+            }
+            let blobs = self.clone();
+            under_way.spawn(request::scope(request::current(), async move {
+                let held = blobs.hold_at(&node, id, bytes, header).await;
+                (node, held)
+            }));
+        }
+        while copies < needed {
+            match under_way.join_next().await {
+                Some(Ok((node, Ok(())))) => {
+                    copies += usize::from(node.voter && !node.is_replaced);
+                    holders.push(node.id);
+                }
+                Some(Ok((node, Err(status)))) => {
+                    tracing::warn!(node = place::of(node.id), song = %id, %status, "a node did not accept a copy");
+                    if node.voter && ErrorCode::of(&status) == Some(ErrorCode::DiskFull) {
+                        full = Some(place::of(node.id));
+                    }
+                }
+                Some(Err(error)) => tracing::error!(song = %id, %error, "copying to a node failed"),
+                None => return Err(too_few(copies, needed, full)),
+            }
+        }
+        under_way.detach_all();
+        Ok(holders)
+    }
+
+    async fn hold_at(
+        &self,
+        node: &Neighbour,
+        id: ContentHash,
+        bytes: u64,
+        header: Option<&'static str>,
+    ) -> Result<(), Status> {
+        let stalled = |_| Status::deadline_exceeded("the node stopped copying");
+        let ask = async || {
+            let from = self.cluster.own_id();
+            let message = HoldRequest { id: id.to_wire().into(), bytes, from };
+            let mut request = signed(&*self.cluster, node.id, message)?;
+            if let Some(header) = header {
+                request.metadata_mut().insert(header, MetadataValue::from_static("1"));
+            }
+            timeout(STALL_TIMEOUT, self.peers.to(node)?.hold(request)).await.map_err(stalled)?
+        };
+        let mut progress = match ask().await {
+            // A channel gives the error of an attempt to connect to the next call if its own caller has gone.
+            Err(status) if never_sent(&status) => ask().await?,
+            asked => asked?,
+        }
+        .into_inner();
+        while let Some(told) =
+            timeout(STALL_TIMEOUT, progress.message()).await.map_err(stalled)??
+        {
+            if told.durable {
+                return Ok(());
+            }
+        }
+        Err(Status::aborted("the node ended the transfer without storing the song"))
+    }
+}
+
+/// `full`: a voter that had no space for the song.
+fn too_few(copies: usize, needed: usize, full: Option<u64>) -> SongError {
+    let Some(node) = full else { return SongError::NoQuorum { copies, needed } };
+    SongError::Relayed(ErrorCode::NoQuorum.status(format!(
+        "only {copies} of the {needed} nodes that are needed have the song, and the disk of node {node} is full; free some space \
+         there, or keep fewer copies with `jam library budget`"
+    )))
+}

@@ -1,0 +1,157 @@
+//! Why a song was not stored, fetched or committed.
+
+use jam_engine::disk::space::RoomError;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{ContentHash, InvalidName};
+use jam_proto::limits::{SONG_BYTES_MAX, TAG_BYTES_MAX};
+use tonic::Status;
+use tonic::metadata::MetadataValue;
+
+use crate::packs::CutError;
+
+/// Nothing of what these refuse is visible to anybody. What was received stays for the next try,
+/// unless it can be of no use.
+#[derive(Debug, thiserror::Error)]
+pub enum SongError {
+    /// A request that can't be meant.
+    #[error("{0}")]
+    Invalid(String),
+    /// Too many bytes.
+    #[error("the file has {0} bytes; a song may have {SONG_BYTES_MAX}")]
+    TooLarge(u64),
+    /// A file name that is no file name.
+    #[error("a file name may have {TAG_BYTES_MAX} bytes")]
+    NameTooLong,
+    /// The disk has no room for it.
+    #[error(
+        "this node's disk has no space for {needed} more bytes; free some space there, keep fewer copies with `jam library budget`, or try another node"
+    )]
+    DiskFull {
+        /// Bytes that it needs.
+        needed: u64,
+    },
+    /// Not the bytes that were promised.
+    #[error("the received bytes do not match the declared hash; send them again from the start")]
+    HashMismatch,
+    /// The client's idea of how much is here is wrong.
+    #[error(
+        "this node holds {held} bytes of it, so it can't resume at offset {offset}; query the upload's offset again"
+    )]
+    WrongOffset {
+        /// Bytes here.
+        held: u64,
+        /// Where the client wants to go on.
+        offset: u64,
+    },
+    /// The stream ended or stood still.
+    #[error("the upload stopped at {held} of {bytes} bytes; resume from there")]
+    Incomplete {
+        /// Bytes here.
+        held: u64,
+        /// Bytes in all.
+        bytes: u64,
+    },
+    /// Another upload of the same song is under way.
+    #[error("somebody else is sending this song just now; try again in a minute")]
+    Busy,
+    /// Not a song that we play right.
+    #[error("{0}")]
+    Unsupported(#[from] jam_media::Refusal),
+    /// Not enough nodes have it.
+    #[error(
+        "only {copies} of the {needed} nodes that are needed have the song; what was sent is kept, try again when more nodes are up"
+    )]
+    NoQuorum {
+        /// Durable copies.
+        copies: usize,
+        /// A majority.
+        needed: usize,
+    },
+    /// Not committed.
+    #[error("the cluster does not have song {0} (any more); add the file again")]
+    Gone(ContentHash),
+    /// Not on this node, though it is committed.
+    #[error("this node has no complete copy of song {0} yet; try again, or try another node")]
+    NotHere(ContentHash),
+    /// The client's manifest is not the one that there is now.
+    #[error("this song's segments have been regenerated; ask for its manifest again")]
+    ManifestChanged,
+    /// No node that answers has the bytes.
+    #[error("no node that answers has the bytes of song {0}; try again when more nodes are up")]
+    Unreachable(ContentHash),
+    /// The disk failed.
+    #[error("this node could not store or read the song: {0}")]
+    Disk(#[from] std::io::Error),
+    /// What the rest of the node, or another one, said.
+    #[error("{}", .0.message())]
+    Relayed(Status),
+}
+
+impl From<RoomError> for SongError {
+    fn from(error: RoomError) -> Self {
+        match error {
+            RoomError::Full { needed } => Self::DiskFull { needed },
+            RoomError::Disk(error) => Self::Disk(error),
+        }
+    }
+}
+
+impl SongError {
+    /// The stable code for programs.
+    pub fn code(&self) -> ErrorCode {
+        match self {
+            Self::Invalid(_) => ErrorCode::Invalid,
+            Self::TooLarge(_) | Self::NameTooLong => ErrorCode::Limit,
+            Self::DiskFull { .. } => ErrorCode::DiskFull,
+            Self::HashMismatch => ErrorCode::HashMismatch,
+            Self::WrongOffset { .. } => ErrorCode::WrongOffset,
+            Self::Incomplete { .. } => ErrorCode::Incomplete,
+            Self::Busy | Self::NotHere(_) | Self::Unreachable(_) => ErrorCode::Unavailable,
+            Self::ManifestChanged => ErrorCode::ManifestChanged,
+            Self::Unsupported(_) => ErrorCode::UnsupportedSong,
+            Self::NoQuorum { .. } => ErrorCode::NoQuorum,
+            Self::Gone(_) => ErrorCode::TrackGone,
+            Self::Disk(_) => ErrorCode::Internal,
+            Self::Relayed(status) => ErrorCode::of(status).unwrap_or(ErrorCode::Internal),
+        }
+    }
+
+    /// For a failed write of `needed` bytes.
+    pub(crate) fn of_write(error: std::io::Error, needed: u64) -> Self {
+        match error.kind() {
+            std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded => {
+                Self::DiskFull { needed }
+            }
+            _ => Self::Disk(error),
+        }
+    }
+}
+
+impl From<CutError> for SongError {
+    fn from(error: CutError) -> Self {
+        match error {
+            CutError::Refused(refusal) => refusal.into(),
+            CutError::Disk(error) => error.into(),
+        }
+    }
+}
+
+impl From<InvalidName> for SongError {
+    fn from(error: InvalidName) -> Self {
+        Self::Invalid(error.to_string())
+    }
+}
+
+impl From<SongError> for Status {
+    fn from(error: SongError) -> Self {
+        if let SongError::Relayed(status) = error {
+            return status;
+        }
+        let mut status = error.code().status(error.to_string());
+        if let SongError::Unsupported(refusal) = &error {
+            let code = MetadataValue::from_static(refusal.code());
+            status.metadata_mut().insert("jam-song-error", code);
+        }
+        status
+    }
+}

@@ -1,0 +1,17 @@
+//! Songs on disk: ingest, replication, segments, transcoding and retention.
+//!
+//! **This crate is internal.** It is no interface for other programs, and any release may change it. Use `jam_cluster` instead.
+#![allow(missing_docs, reason = "items are public only for the other crates of the node")]
+#![cfg_attr(test, allow(clippy::disallowed_methods))]
+
+pub mod blobs;
+pub mod context;
+pub(crate) mod demand;
+pub(crate) mod ingest;
+pub mod lost;
+pub mod packs;
+pub mod queued;
+pub mod receipts;
+pub mod retention;
+pub mod segments;
+pub mod transcode;

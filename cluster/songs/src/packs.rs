@@ -1,0 +1,39 @@
+//! Packs: songs cut into segments, one file for each song and quality, in a bounded folder.
+//!
+//! A pack can be made again from its song at any time. So the folder is a cache, and what is too much in it goes.
+
+mod cut;
+mod pack;
+mod store;
+
+use jam_proto::ids::TrackId;
+use jam_proto::quality::Quality;
+use jam_proto::wire::v1::{Derived, Track};
+
+pub use cut::CutError;
+pub(crate) use cut::{cut, cut_into, cut_new};
+pub use pack::Pack;
+pub(crate) use pack::tail as pack_tail;
+pub use store::PackStore;
+
+/// A song at one quality.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Rendition {
+    /// Which song.
+    pub track: TrackId,
+    /// The original, or one that was made of it.
+    pub quality: Quality,
+}
+
+/// Whether something made of a song is a rendition. They are committed under the names of their qualities.
+pub(crate) fn is_rendition(derived: &Derived) -> bool {
+    derived.name.parse::<Quality>().is_ok()
+}
+
+/// The qualities that a song is there at, from low to high, besides the original.
+pub fn renditions(track: &Track) -> Vec<Quality> {
+    let mut all: Vec<Quality> =
+        track.derived.iter().filter_map(|one| one.name.parse().ok()).collect();
+    all.sort_unstable();
+    all
+}

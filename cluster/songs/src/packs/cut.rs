@@ -1,0 +1,80 @@
+//! Cuts songs into segments.
+
+use std::io;
+use std::sync::Arc;
+
+use jam_engine::disk::space::RoomError;
+use jam_engine::disk::temp_file::TempFile;
+use jam_media::{Manifest, Refusal, SegmentInfo};
+use jam_proto::wire::v1::Track;
+use jam_world::{Cursor, File};
+
+use super::pack::tail;
+use super::store::PackStore;
+
+/// Why a song was not cut.
+#[derive(Debug, thiserror::Error)]
+pub enum CutError {
+    /// It can't be.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+    /// The disk failed.
+    #[error(transparent)]
+    Disk(#[from] io::Error),
+}
+
+/// Cuts a song that is about to be taken, so that one that can't be cut is refused. Blocks. Without room for the pack it is cut
+/// all the same, for the sake of the refusal.
+///
+/// # Errors
+/// Those of the song.
+pub(crate) fn cut_new(
+    packs: &Arc<PackStore>,
+    file: Arc<dyn File>,
+    track: &Track,
+) -> Result<Option<TempFile>, CutError> {
+    match cut_into(packs, file.clone(), track) {
+        Ok((temp_file, _)) => Ok(Some(temp_file)),
+        Err(error @ CutError::Refused(_)) => Err(error),
+        Err(CutError::Disk(error)) => {
+            tracing::warn!(%error, "no pack was written for a new song");
+            cut(file, track, |_, _| Ok(()))?;
+            Ok(None)
+        }
+    }
+}
+
+/// Cuts a song into a pack. Blocks.
+///
+/// # Errors
+/// Those of the song and of the disk.
+pub(crate) fn cut_into(
+    packs: &Arc<PackStore>,
+    file: Arc<dyn File>,
+    track: &Track,
+) -> Result<(TempFile, Manifest), CutError> {
+    let full = |error: RoomError| io::Error::new(io::ErrorKind::StorageFull, error);
+    // The segments hold what the song does, and little more.
+    let mut room = packs.room.promise(track.bytes).map_err(full)?;
+    let mut temp_file = packs.temp_files.begin()?;
+    let manifest = cut(file, track, |_, bytes| {
+        room.check(bytes.len()).map_err(full)?;
+        room.written(bytes.len());
+        temp_file.write(&bytes)
+    })?;
+    temp_file.write(&tail(&manifest))?;
+    Ok((temp_file, manifest))
+}
+
+/// Cuts a song, and hands on each segment. Blocks.
+///
+/// # Errors
+/// Those of the song, and of `take`.
+pub(crate) fn cut(
+    file: Arc<dyn File>,
+    track: &Track,
+    mut take: impl FnMut(&SegmentInfo, Vec<u8>) -> io::Result<()>,
+) -> Result<Manifest, CutError> {
+    let source = jam_media::source(Cursor::new(file), track.bytes);
+    jam_media::cut(source, track.frames, track.sample_rate, |info, bytes| Ok(take(info, bytes)?))
+}

@@ -1,0 +1,212 @@
+//! The folder of packs, and a bound on what they take together.
+//!
+//! Nothing here is synced: what a power cut leaves of a pack is no whole one, or fails its hashes, and is made again.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use jam_engine::disk::space::DiskRoom;
+use jam_engine::disk::temp_file::{TempFile, TempFiles};
+use jam_proto::ids::TrackId;
+use jam_proto::quality::Quality;
+use jam_world::{File, Open, World};
+use lru::LruCache;
+
+use super::Rendition;
+
+/// What a pack's name ends in while it is written.
+const DRAFT: &str = "draft";
+
+/// Packs on a disk.
+pub struct PackStore {
+    world: World,
+    folder: PathBuf,
+    bytes_max: u64,
+    packs: Mutex<Packs>,
+    pub(super) temp_files: TempFiles,
+    /// On its disk, for songs as well.
+    pub(crate) room: DiskRoom,
+}
+
+/// By name, with their sizes.
+struct Packs {
+    sizes: LruCache<String, u64>,
+    bytes: u64,
+}
+
+impl PackStore {
+    /// Opens the folder in a node's data folder, or makes it. Blocks.
+    ///
+    /// # Errors
+    /// Those of the disk.
+    pub fn open(
+        world: &World,
+        data: &Path,
+        bytes_max: u64,
+        room: DiskRoom,
+    ) -> io::Result<Arc<Self>> {
+        let folder = data.join("packs");
+        world.disk.make_folder(&folder)?;
+        let mut found = world.disk.list(&folder)?;
+        found.sort_by(|(a, one), (b, other)| (one.modified, a).cmp(&(other.modified, b)));
+        let mut packs = Packs { sizes: LruCache::unbounded(), bytes: 0 };
+        for (name, meta) in found {
+            if Path::new(&name).extension().is_some_and(|extension| extension == DRAFT) {
+                world.disk.remove(&folder.join(name))?;
+            } else {
+                packs.put(name, meta.len);
+            }
+        }
+        Ok(Arc::new(Self {
+            world: world.clone(),
+            temp_files: TempFiles::new(world.disk.clone(), folder.clone(), DRAFT),
+            room,
+            folder,
+            bytes_max,
+            packs: Mutex::new(packs),
+        }))
+    }
+
+    /// The file of a pack. Blocks.
+    pub(crate) fn find(&self, of: Rendition) -> io::Result<Option<Arc<dyn File>>> {
+        let name = name(of);
+        if self.lock().sizes.get(&name).is_none() {
+            return Ok(None);
+        }
+        let path = self.folder.join(&name);
+        match self.world.disk.open(&path, Open::Read) {
+            Ok(file) => {
+                // So that the order survives a restart.
+                self.world.disk.touch(&path, self.world.clock.wall())?;
+                Ok(Some(file))
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                self.lock().take(&name);
+                Ok(None)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Takes a pack in that is written; others go if there are too many. Blocks.
+    pub(crate) fn install(&self, of: Rendition, temp_file: TempFile) -> io::Result<()> {
+        let name = name(of);
+        self.world.disk.rename(temp_file.path(), &self.folder.join(&name))?;
+        self.lock().put(name.clone(), temp_file.bytes());
+        loop {
+            let oldest = {
+                let mut packs = self.lock();
+                let over = packs.bytes > self.bytes_max;
+                let oldest = packs.sizes.peek_lru().map(|(oldest, _)| oldest.clone());
+                let oldest = oldest.filter(|oldest| over && *oldest != name);
+                oldest.inspect(|oldest| packs.take(oldest))
+            };
+            let Some(oldest) = oldest else { return Ok(()) };
+            self.unlink(&oldest)?;
+        }
+    }
+
+    /// Removes a pack, if it is here. Blocks.
+    pub(crate) fn remove(&self, of: Rendition) -> io::Result<()> {
+        let name = name(of);
+        self.lock().take(&name);
+        self.unlink(&name)
+    }
+
+    /// Removes all packs of a song. Blocks.
+    pub(crate) fn remove_all(&self, track: &TrackId) -> io::Result<()> {
+        let song = track.to_string();
+        let of_song: Vec<String> = {
+            let packs = self.lock();
+            let names = packs.sizes.iter().map(|(name, _)| name);
+            names.filter(|name| name.starts_with(&song)).cloned().collect()
+        };
+        for name in of_song {
+            self.lock().take(&name);
+            self.unlink(&name)?;
+        }
+        Ok(())
+    }
+
+    /// Removes the least recently used packs, if that frees so many bytes. Blocks.
+    pub(crate) fn free(&self, bytes: u64) -> io::Result<()> {
+        let Some(goal) = self.lock().bytes.checked_sub(bytes) else { return Ok(()) };
+        while self.lock().bytes > goal {
+            let oldest = self.lock().sizes.peek_lru().map(|(name, _)| name.clone());
+            let Some(oldest) = oldest else { break };
+            self.lock().take(&oldest);
+            self.unlink(&oldest)?;
+        }
+        Ok(())
+    }
+
+    /// How many packs, and their bytes.
+    pub(crate) fn total(&self) -> (usize, u64) {
+        let packs = self.lock();
+        (packs.sizes.len(), packs.bytes)
+    }
+
+    fn unlink(&self, name: &str) -> io::Result<()> {
+        match self.world.disk.remove(&self.folder.join(name)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Packs> {
+        self.packs.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Packs {
+    fn put(&mut self, name: String, bytes: u64) {
+        self.bytes += bytes;
+        self.bytes -= self.sizes.put(name, bytes).unwrap_or(0);
+    }
+
+    fn take(&mut self, name: &str) {
+        self.bytes -= self.sizes.pop(name).unwrap_or(0);
+    }
+}
+
+fn name(of: Rendition) -> String {
+    match of.quality {
+        Quality::Original => of.track.to_string(),
+        Quality::Opus(kbps) => format!("{}.{kbps}", of.track),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PACK_BYTES: usize = 1000;
+    const PACKS_MAX: usize = 50;
+
+    #[test]
+    fn a_year_of_songs_and_restarts_leaves_no_more_packs_than_the_bound() -> io::Result<()> {
+        let (world, data) = (World::real(), tempfile::tempdir()?);
+        let bytes_max = (PACKS_MAX * PACK_BYTES) as u64;
+        let song = |week, number| {
+            let mut id = [week; 32];
+            id[0] = number;
+            Rendition { track: TrackId(id), quality: Quality::Original }
+        };
+        for week in 0..52 {
+            let room = DiskRoom::new(&world, data.path());
+            let store = PackStore::open(&world, data.path(), bytes_max, room)?;
+            for number in 0..100 {
+                let mut draft = store.temp_files.begin()?;
+                draft.write(&[7; PACK_BYTES])?;
+                store.install(song(week, number), draft)?;
+            }
+            store.remove_all(&song(week, 99).track)?;
+            assert_eq!(world.disk.list(&store.folder)?.len(), PACKS_MAX - 1, "in week {week}");
+            assert_eq!(store.total(), (PACKS_MAX - 1, bytes_max - PACK_BYTES as u64));
+            // The process dies while it writes one.
+            std::mem::forget(store.temp_files.begin()?);
+        }
+        Ok(())
+    }
+}

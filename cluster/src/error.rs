@@ -1,4 +1,0 @@
-//! The errors that clients see, over gRPC and HTTP.
-
-pub mod api_error;
-pub(crate) mod http_error;

@@ -1,0 +1,148 @@
+//! `/web/session/wait` and `/web/session/approval`: a browser waits to be let in, and a logged-in one approves it.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::Response;
+use bytes::Bytes;
+use http::{Extensions, HeaderMap};
+use jam_api::services::origin;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::error::http_error::HttpError;
+use jam_people::Directory;
+use jam_proto::ids::PersonId;
+use jam_proto::people::secrets::InviteSecret;
+use jam_proto::people::{Actor, Purpose, Role};
+use jam_proto::wire::log::v1::{Admit, people_change};
+use jam_proto::wire::peer::v1::approval_step::Kind;
+use jam_proto::wire::peer::v1::{Applicant, ApprovalStep};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::Web;
+use super::cookie::Caller;
+use super::messages::{call, parse, respond};
+use super::session::{device_name, first_token, start_login};
+
+#[derive(Deserialize)]
+struct Waiting {
+    #[serde(with = "hex")]
+    attempt: [u8; 32],
+    /// The secret of a QR code.
+    #[serde(default)]
+    offer: String,
+    #[serde(default)]
+    is_wall: bool,
+}
+
+#[derive(Deserialize)]
+struct Request {
+    /// A typed code, or the secret of a QR code.
+    key: String,
+    #[serde(flatten)]
+    action: Action,
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "action", rename_all = "snake_case")]
+enum Action {
+    Open,
+    Show,
+    Decline,
+    /// Repeats the name and the code that the person saw.
+    Approve {
+        name: String,
+        code: String,
+        wall: Option<Wall>,
+    },
+}
+
+#[derive(Deserialize)]
+struct Wall {
+    #[serde(with = "hex")]
+    invite: [u8; 16],
+    #[serde(with = "hex")]
+    key: [u8; 32],
+}
+
+/// Needs no login.
+pub async fn wait(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let (Waiting { attempt, offer, is_wall }, directory) = (parse(&body)?, &web.accounts.directory);
+    let (token, from) = (first_token(attempt), origin::line(&call(&extensions, ())));
+    let polled = directory.poll_approval(token, device_name(&headers), is_wall, offer, from);
+    let Some(pending) = polled.await? else {
+        return start_login(&web, &extensions, &headers, attempt).await;
+    };
+    let id = hex::decode(&pending.person).ok().and_then(|id| PersonId::from_wire(&id).ok());
+    let approver = directory.group.read(|shard| Some(shard.people().get(id?)?.name.shown.clone()));
+    let wall = Some(pending.wall).filter(|path| !path.is_empty());
+    Ok(respond(&json!({"login": null, "code": pending.code, "approver": approver, "wall": wall})))
+}
+
+pub async fn approval(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let (Request { key, action }, directory) = (parse(&body)?, &web.accounts.directory);
+    let caller = Caller::of(&web, &extensions, &headers).await?;
+    let person = hex::encode(caller.person.id.0);
+    let step = |kind| ApprovalStep { key: key.clone(), person: person.clone(), kind: Some(kind) };
+    let kind = match action {
+        Action::Open => directory.limits.codes.take(caller.person.id).map(|()| Kind::Open(true))?,
+        Action::Decline => Kind::Decline(true),
+        Action::Show | Action::Approve { .. } => Kind::Show(true),
+    };
+    let entry = directory.step_approval(step(kind)).await?;
+    if let Action::Approve { name, code, wall } = action {
+        caller.expect_cookie()?;
+        let confirmed = entry.applicant.as_ref().filter(|applicant| {
+            applicant.name == name && entry.code == code && applicant.is_wall == wall.is_some()
+        });
+        let other = "the confirmation does not match the device that is waiting; start again";
+        let applicant = confirmed.ok_or_else(|| ApiError::Invalid(other.to_owned()))?;
+        if let Some(wall) = wall {
+            let path = wall_path(directory, &wall)?;
+            directory.step_approval(step(Kind::SendWall(path))).await?;
+        } else {
+            log_in(directory, caller, applicant).await?;
+        }
+    }
+    let device = entry.applicant.as_ref().map(|it| {
+        json!({"name": it.name, "code": entry.code, "is_wall": it.is_wall, "address": it.address})
+    });
+    Ok(respond(&json!({"device": device})))
+}
+
+/// The log refuses it if the approver has been logged out meanwhile.
+async fn log_in(directory: &Directory, by: Caller, applicant: &Applicant) -> Result<(), ApiError> {
+    // A repeat, after which the device may have rotated its token.
+    if by.person.devices.keys().any(|id| id.0[..] == applicant.device[..]) {
+        return Ok(());
+    }
+    let admit = Admit {
+        person: by.person.id.to_wire(),
+        password: by.person.password,
+        device: applicant.device.to_vec(),
+        device_name: applicant.name.clone(),
+        refresh: applicant.refresh.to_vec(),
+        ..Admit::default()
+    };
+    directory.change(Actor::Device(by.device), people_change::Kind::LogIn(admit)).await
+}
+
+fn wall_path(directory: &Directory, wall: &Wall) -> Result<String, ApiError> {
+    let secret = InviteSecret(wall.invite);
+    match directory.group.read(|shard| Some(shard.people().invite(secret.id())?.purpose.clone())) {
+        Some(Purpose::Room(room, Role::Listener)) => {
+            Ok(format!("/j/{room}/screen#{}&wall={}", secret.reveal(), hex::encode(wall.key)))
+        }
+        _ => Err(ApiError::Invalid("a wall needs an invite with the role listener".to_owned())),
+    }
+}

@@ -1,0 +1,89 @@
+//! A page's calls about invites, and their QR codes.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::Response;
+use bytes::Bytes;
+use http::Extensions;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::error::http_error::HttpError;
+use jam_people::Requester;
+use jam_proto::wire::v1::accounts_server::Accounts;
+use jam_proto::wire::v1::{AcceptRequest, InviteRequest, Purpose, RoomRole, purpose};
+use qrcode::{Color, QrCode};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::Web;
+use super::messages::{call, parse, respond};
+
+/// Enough for any link, and a code that a phone still reads from across a table.
+const QR_BYTES_MAX: usize = 300;
+
+#[derive(Deserialize)]
+struct NewInvite {
+    room: String,
+    role: String,
+    #[serde(with = "hex")]
+    secret: Vec<u8>,
+    lifetime_secs: u32,
+    uses: u32,
+}
+
+#[derive(Deserialize)]
+struct Accept {
+    #[serde(with = "hex")]
+    invite: Vec<u8>,
+}
+
+#[derive(Deserialize)]
+struct Qr {
+    text: String,
+}
+
+/// Makes an invite to a room, with a secret that the page has drawn.
+pub async fn invite(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let NewInvite { room, role, secret, lifetime_secs, uses } = parse(&body)?;
+    let purpose = Some(Purpose { kind: Some(purpose::Kind::Room(RoomRole { room, role })) });
+    let request = InviteRequest { secret, purpose, lifetime_secs, uses };
+    let reply = web.accounts.invite(call(&extensions, request)).await?.into_inner();
+    let public_url = Some(reply.public_url).filter(|url| !url.is_empty());
+    let expires_unix = reply.invite.map(|invite| invite.expires_unix);
+    Ok(respond(&json!({"public_url": public_url, "expires_unix": expires_unix})))
+}
+
+/// Somebody who has a login follows a link.
+pub async fn accept(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let Accept { invite } = parse(&body)?;
+    web.accounts.accept(call(&extensions, AcceptRequest { invite })).await?;
+    Ok(respond(&json!({})))
+}
+
+/// The modules of a text's QR code, row by row: `1` is dark.
+pub async fn qr(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    web.accounts.directory.limits.account.take(Requester::of(&extensions).person())?;
+    let Qr { text } = parse(&body)?;
+    let code = Some(text)
+        .filter(|text| text.len() <= QR_BYTES_MAX)
+        .and_then(|text| QrCode::new(text).ok());
+    let too_long = || ApiError::Invalid(format!("a QR code may have {QR_BYTES_MAX} bytes"));
+    let code = code.ok_or_else(too_long)?;
+    let modules = code.to_colors();
+    let rows = modules.chunks(code.width()).map(|row| {
+        row.iter().map(|module| if *module == Color::Dark { '1' } else { '0' }).collect::<String>()
+    });
+    Ok(respond(&json!({"rows": Value::from_iter(rows)})))
+}

@@ -1,0 +1,71 @@
+//! The cookie that holds a browser's refresh token. Browsers send it to `/web/session` and the paths below.
+
+use http::{Extensions, HeaderMap, header};
+use jam_engine::error::api_error::ApiError;
+use jam_people::Requester;
+use jam_proto::ids::DeviceId;
+use jam_proto::limits::DEVICE_IDLE_SECS_MAX;
+use jam_proto::people::secrets::RefreshToken;
+use jam_proto::people::{Actor, Denial, Kind, Person};
+
+use super::Web;
+
+/// The account behind a request's access token.
+pub(super) struct Caller {
+    pub person: Person,
+    pub device: DeviceId,
+    has_cookie: bool,
+}
+
+impl Caller {
+    pub async fn of(
+        web: &Web,
+        extensions: &Extensions,
+        headers: &HeaderMap,
+    ) -> Result<Self, ApiError> {
+        let (who, directory) = (Requester::of(extensions), &web.accounts.directory);
+        let Actor::Device(device) = who.actor() else { return Err(Denial::NeedsLogin.into()) };
+        directory.limits.account.take(who.person())?;
+        directory.catch_up().await?;
+        let person = directory.group.read(|shard| shard.people().of_device(device).cloned());
+        let person = person.ok_or(Denial::LoggedOut)?;
+        if person.kind == Kind::Guest {
+            return Err(Denial::NeedsAccount.into());
+        }
+        let current = person.devices.get(&device).and_then(|it| it.refresh.last());
+        let has_cookie = read(web, headers).is_some_and(|token| current == Some(&token.hash()));
+        Ok(Self { person, device, has_cookie })
+    }
+
+    /// Required for whatever adds a way into the account, so that a stolen access token cannot become a lasting login.
+    pub fn expect_cookie(&self) -> Result<(), ApiError> {
+        let why = "this needs the browser's login cookie; reload the page at the address where you logged in, and try again";
+        if self.has_cookie { Ok(()) } else { Err(ApiError::Forbidden(why.to_owned())) }
+    }
+}
+
+pub(super) fn read(web: &Web, headers: &HeaderMap) -> Option<RefreshToken> {
+    let start = format!("{}=", name(web));
+    let lines = headers.get_all(header::COOKIE).into_iter().filter_map(|line| line.to_str().ok());
+    let value =
+        lines.flat_map(|line| line.split(';')).find_map(|it| it.trim().strip_prefix(&start))?;
+    RefreshToken::from_wire(&hex::decode(value).ok()?).ok()
+}
+
+/// The value of `Set-Cookie`. Without a token, it removes the cookie.
+pub(super) fn write(web: &Web, asked: &HeaderMap, token: Option<RefreshToken>) -> String {
+    let (value, secs) =
+        token.map_or((String::new(), 0), |token| (hex::encode(token.0), DEVICE_IDLE_SECS_MAX));
+    // By the page's own word, which is also right behind a proxy.
+    let origin = asked.get(header::ORIGIN).and_then(|it| it.to_str().ok()).unwrap_or_default();
+    let secure = if origin.starts_with("https:") { "; Secure" } else { "" };
+    let (name, base) = (name(web), web.settings.origins.base_path_at(origin));
+    format!(
+        "{name}={value}; Max-Age={secs}; Path={base}/web/session; HttpOnly; SameSite=Strict{secure}"
+    )
+}
+
+/// Browsers send a host's cookies to all its ports, so each cluster has a name of its own.
+fn name(web: &Web) -> String {
+    format!("jam-{}", &blake3::hash(&web.rooms.cluster_id).to_hex()[..8])
+}

@@ -1,0 +1,104 @@
+//! What a link leads to, and the address that new links should carry.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::Response;
+use bytes::Bytes;
+use http::Extensions;
+use jam_api::services::origin;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::error::http_error::HttpError;
+use jam_people::names;
+use jam_proto::ids::{InviteId, PersonId};
+use jam_proto::people::secrets::{InviteSecret, RefreshToken};
+use jam_proto::people::{Actor, Denial, Purpose, Request};
+use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::Admit;
+use jam_proto::wire::log::v1::people_change::Kind;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::Web;
+use super::messages::{call, parse, respond};
+
+#[derive(Deserialize)]
+struct Preview {
+    #[serde(default, with = "hex")]
+    invite: Vec<u8>,
+}
+
+/// Needs no login and uses no invite up. Only a valid secret reveals names.
+pub async fn preview(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let (Preview { invite }, directory) = (parse(&body)?, &web.accounts.directory);
+    let mut found = None;
+    if !invite.is_empty() {
+        let id = InviteSecret::from_wire(&invite).map_err(ApiError::from)?.id();
+        if !directory.is_invite_open(id) {
+            directory.limits.address.take(origin::line(&call(&extensions, ())))?;
+            // Another node may have made it a moment ago.
+            directory.catch_up().await?;
+        }
+        if directory.is_invite_open(id) {
+            found = describe(&directory.group.read(Shard::clone), id, web.rooms.clock.now());
+        }
+    }
+    Ok(respond(&json!({
+        "invite": found,
+        "needs_setup": !directory.group.read(|shard| shard.people().has_operator()),
+        "open_registration": directory.settings.open_registration,
+        "provider": web.settings.oidc.as_ref().map(|oidc| &oidc.name),
+    })))
+}
+
+fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
+    let invite = shard.people().invite(id)?;
+    let mut found = json!({"purpose": invite.purpose.as_str(), "uses_left": invite.uses_left});
+    found["expires_unix"] = json!(shard.people().invite_expires_unix(id));
+    match &invite.purpose {
+        Purpose::Room(code, role) => {
+            let room = shard.room(code).filter(|_| admits_guests(shard, id))?;
+            found["room"] = json!(code.to_string());
+            found["name"] = json!(room.name());
+            found["host"] = json!(room.owner().map(|owner| owner.name()));
+            found["role"] = json!(role.as_str());
+            // Whoever only looks is seen by nobody, so they learn no guest's name.
+            found["members"] = json!(room.members().len());
+            let song = shard.song_for_invite(code, now);
+            found["song"] =
+                song.map_or(Value::Null, |it| json!({"title": it.title, "artist": it.artist}));
+        }
+        Purpose::Reset(person) => found["name"] = json!(shard.people().get(*person)?.author.name()),
+        Purpose::Account | Purpose::Operator | Purpose::Claim => {}
+    }
+    Some(found)
+}
+
+/// An open invite is void once its creator may no longer invite. A dry run leaves that rule to the state machine.
+pub(super) fn admits_guests(shard: &Shard, id: InviteId) -> bool {
+    let token = RefreshToken([0; 48]);
+    let enter = Kind::Enter(Admit {
+        person: PersonId(rand::random()).to_wire(),
+        name: names::parse("Link preview").ok(),
+        invite: id.to_wire(),
+        device: token.device().to_wire(),
+        device_name: "browser".to_owned(),
+        refresh: token.hash().to_wire(),
+        ..Admit::default()
+    });
+    Request::from_wire(&Actor::Anonymous.asks(enter))
+        .is_ok_and(|request| !matches!(shard.try_out(request), Err(Denial::InviteVoid)))
+}
+
+/// The page may have been opened on loopback, or at a node that has stopped since.
+pub async fn address(State(web): State<Arc<Web>>) -> Response {
+    let mut members = web.rooms.group.status().members;
+    members.retain(|member| member.place == web.rooms.group.place());
+    let public_url = &web.accounts.directory.settings.public_url;
+    respond(&json!({"public_url": public_url, "origins": web.settings.origins.of(&members)}))
+}

@@ -1,0 +1,72 @@
+//! `Cluster.Status`, `Cluster.Inspect` and `Failover.Show` in JSON, for the operator's view.
+
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::post;
+use http::Extensions;
+use jam_api::services::cluster::ClusterService;
+use jam_engine::error::http_error::HttpError;
+use jam_proto::place;
+use jam_proto::wire::v1::cluster_server::Cluster;
+use jam_proto::wire::v1::{ClusterStatusRequest, InspectRequest};
+use serde_json::{Value, json};
+
+use super::messages::{call, respond};
+
+pub fn router(cluster: ClusterService) -> Router {
+    Router::new()
+        .route("/web/api/Cluster/Status", post(status))
+        .route("/web/api/Cluster/Inspect", post(inspect))
+        .route("/web/api/Failover/Show", post(failover))
+        .with_state(cluster)
+}
+
+async fn failover(State(cluster): State<ClusterService>) -> Response {
+    let reply = cluster.rebalancer().survival().await;
+    let machines = reply.machines.iter().map(|it| {
+        json!({"node": it.node, "name": it.name, "is_away": it.is_away, "survives_loss": it.survives_loss, "waits_for": it.waits_for})
+    });
+    respond(
+        &json!({"machines": Value::from_iter(machines), "overview": reply.overview, "has_quorum": reply.has_quorum}),
+    )
+}
+
+async fn status(
+    State(cluster): State<ClusterService>,
+    extensions: Extensions,
+) -> Result<Response, HttpError> {
+    let status = cluster.status(call(&extensions, ClusterStatusRequest {})).await?.into_inner();
+    let nodes = status.nodes.iter().map(|it| {
+        json!({"id": it.place, "address": it.address, "role": it.role, "alive": it.alive, "is_drained": it.is_drained, "is_edge": place::is_edge(it.id)})
+    });
+    Ok(respond(&json!({"nodes": Value::from_iter(nodes)})))
+}
+
+async fn inspect(
+    State(cluster): State<ClusterService>,
+    extensions: Extensions,
+) -> Result<Response, HttpError> {
+    let reply = cluster.inspect(call(&extensions, InspectRequest {})).await?.into_inner();
+    let reports = reply.reports.iter().map(|it| {
+        let disk = it.disk.map(|disk| {
+            json!({
+                "free_bytes": disk.free_bytes,
+                "is_full": disk.is_full,
+                "log_bytes": disk.log_bytes,
+                "songs_bytes": disk.songs_bytes,
+                "last_backup_unix": disk.last_backup_unix,
+                "last_download_unix": disk.last_download_unix,
+            })
+        });
+        json!({
+            "node": place::of(it.id),
+            "version": it.version,
+            "songs_missing": it.songs_missing,
+            "stall": it.stall,
+            "store_problem": it.store_problem,
+            "disk": disk,
+        })
+    });
+    Ok(respond(&json!({"reports": Value::from_iter(reports)})))
+}

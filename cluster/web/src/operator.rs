@@ -1,0 +1,116 @@
+//! What the operator's page needs besides the status: how this node is installed, join tokens, and backups.
+//!
+//! The admission checks the operator's right to the last two. They hand out the cluster's secrets, so they also need the login's cookie.
+
+mod backup;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::post;
+use http::{Extensions, HeaderMap};
+use jam_api::config::BackupSchedule;
+use jam_api::services::app_paths::{BACKUP_PATH, JOIN_TOKEN_PATH};
+use jam_api::services::enrollment::{EnrollmentService, Setup};
+use jam_engine::error::api_error::ApiError;
+use jam_engine::error::http_error::HttpError;
+use jam_features::library::sources::MusicFolder;
+use jam_people::Requester;
+use jam_people::hosted::HostFolder;
+use jam_proto::level::FeatureLevel;
+use jam_proto::people::Denial;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::InviteMachineRequest;
+use jam_proto::wire::v1::machines_server::Machines;
+use serde_json::{Value, json};
+use tokio::sync::Semaphore;
+
+use super::Web;
+use super::cookie::Caller;
+use super::messages::{call, respond};
+
+/// The default of `jam cluster invite`.
+const JOIN_TOKEN_SECS: u32 = 15 * 60;
+
+struct Operator {
+    web: Arc<Web>,
+    machines: EnrollmentService,
+    /// The part of `/web/installation` that never changes.
+    settings: Value,
+    downloads: Arc<Semaphore>,
+}
+
+pub fn router(
+    web: Arc<Web>,
+    machines: EnrollmentService,
+    music: &[MusicFolder],
+    backups: Option<&BackupSchedule>,
+) -> Router {
+    let folders =
+        music.iter().filter(|it| it.server.is_none()).map(|it| match it.has_chosen_name {
+            true => format!("{}={}", it.name, it.path.display()),
+            false => it.path.display().to_string(),
+        });
+    let setup = match machines.setup {
+        Setup::Manual => "manual",
+        Setup::Founder(_) => "founder",
+        Setup::Joined => "joined",
+    };
+    let settings = json!({
+        "node": machines.cluster.group.place(),
+        "version": env!("CARGO_PKG_VERSION"),
+        "system": std::env::consts::OS,
+        "setup": setup,
+        "folders": Value::from_iter(folders),
+        "has_subsonic": music.iter().any(|it| it.server.is_some()),
+        "backup_every_secs": backups.map(|it| it.every.as_secs()),
+    });
+    let downloads = Arc::new(Semaphore::new(backup::DOWNLOADS_MAX));
+    Router::new()
+        .route("/web/installation", post(installation))
+        .route(JOIN_TOKEN_PATH, post(join_token))
+        .route(BACKUP_PATH, post(backup::prepare).get(backup::download))
+        .with_state(Arc::new(Operator { web, machines, settings, downloads }))
+}
+
+async fn installation(
+    State(operator): State<Arc<Operator>>,
+    extensions: Extensions,
+) -> Result<Response, HttpError> {
+    let (who, cluster) = (Requester::of(&extensions), &operator.machines.cluster);
+    if who.person().is_none() || !cluster.group.read(|state| who.operates(state)) {
+        return Err(ApiError::from(Denial::NeedsOperator).into());
+    }
+    let (directory, id) = (&operator.web.accounts.directory, cluster.cluster_id.clone());
+    let host = directory.in_folder(move |disk, data| HostFolder::read(disk, data, &id)).await;
+    let mut reply = operator.settings.clone();
+    reply["host"] = json!(host.map_err(unavailable)?);
+    Ok(respond(&reply))
+}
+
+async fn join_token(
+    State(operator): State<Arc<Operator>>,
+    extensions: Extensions,
+    headers: HeaderMap,
+) -> Result<Response, HttpError> {
+    Caller::of(&operator.web, &extensions, &headers).await?.expect_cookie()?;
+    let (machines, lifetime_secs) = (&operator.machines, JOIN_TOKEN_SECS);
+    let request = call(&extensions, InviteMachineRequest { lifetime_secs });
+    let reply = machines.invite(request).await?.into_inner();
+    // Below this level, the joining machine may be too old to read a room in its token.
+    let names_room = !reply.room.is_empty()
+        && machines.cluster.group.read(Shard::level) >= FeatureLevel::HOUSEHOLD;
+    let token = if names_room { format!("{}.{}", reply.token, reply.room) } else { reply.token };
+    Ok(respond(&json!({
+        "token": token,
+        "lifetime_secs": lifetime_secs,
+        "address": reply.address,
+        "is_https": machines.is_https,
+    })))
+}
+
+fn unavailable(error: std::io::Error) -> ApiError {
+    ApiError::Unavailable(error.to_string())
+}

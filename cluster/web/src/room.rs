@@ -1,0 +1,168 @@
+//! `/web/room`: the room goes down whenever it changes, and commands come up.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use axum::response::Response;
+use futures_util::FutureExt;
+use futures_util::future::{Fuse, FusedFuture};
+use jam_engine::error::api_error::ApiError;
+use jam_engine::task::bucket::Bucket;
+use jam_features::library::order::removed;
+use jam_proto::author::{Author, User};
+use jam_proto::rules::{Role, Settings};
+use jam_proto::wire::v1::RemovedRequest;
+use serde_json::json;
+use tokio::sync::watch;
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
+
+use super::Web;
+use super::commands::Ask;
+use super::feeds::Feed;
+use super::messages::{encode, parse};
+use super::socket::{Conversation, End, Socket, Visitor, accept};
+use super::view::You;
+
+const ALIVE_EVERY: Duration = Duration::from_secs(1);
+/// How long a node that is behind is given to hear of a room that the leader has.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+/// A page is sent 100 kB a second at most, and ten times as much at once: a flood must leave its connection to the sound.
+const BYTE_EVERY: Duration = Duration::from_micros(10);
+const BYTES_BURST: u32 = 1_000_000;
+
+pub async fn connect(State(web): State<Arc<Web>>, request: Request) -> Response {
+    accept::<Told>(web, request)
+}
+
+/// What a page was last sent.
+#[derive(Default)]
+struct Told {
+    room_version: usize,
+    here_version: usize,
+    you: Option<(Author, Role, Settings)>,
+    removed: Vec<RemovedRequest>,
+}
+
+impl Conversation for Told {
+    async fn hold(web: &Web, socket: &mut Socket, visitor: Visitor) -> Result<(), End> {
+        let (mut origins, mut members) =
+            (visitor.origins.clone(), web.rooms.group.status_changes());
+        members.mark_changed();
+        let (mut told, mut feed) = (Self::default(), subscribe(web, &visitor).await?);
+        feed.mark_changed();
+        let mut alive = interval(ALIVE_EVERY);
+        alive.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        // A session has one command in flight. Boxed, since most pages never send one.
+        let mut answering = Fuse::terminated();
+        let mut budget = Bucket::new(BYTES_BURST, BYTE_EVERY, Instant::now());
+        let mut over_budget = Fuse::terminated();
+        loop {
+            tokio::select! {
+                Ok(()) = feed.changed(), if over_budget.is_terminated() => {
+                    let newest = feed.borrow_and_update().clone();
+                    let bytes = told.tell(web, socket, &visitor, newest).await?;
+                    let wait = budget.reserve(bytes as u32, Instant::now());
+                    if !wait.is_zero() {
+                        over_budget = sleep(wait).boxed().fuse();
+                    }
+                }
+                () = &mut over_budget => {}
+                _ = alive.tick() => {
+                    visitor.entered.who.expect_logged_in()?;
+                    let stale_ms = web.rooms.group.contact().stale_ms();
+                    let mut message = json!({"type": "alive", "stale_ms": stale_ms});
+                    if members.borrow_and_update().has_changed() && origins != web.node_urls() {
+                        origins = web.node_urls();
+                        message["origins"] = json!(origins);
+                    }
+                    socket.send(encode(&message)).await?;
+                }
+                message = socket.receive(), if answering.is_terminated() => {
+                    let ask: Ask = parse(&message?)?;
+                    visitor.entered.may_write.clone()?;
+                    answering = ask.answer(&web.rooms, &visitor).boxed().fuse();
+                }
+                answer = &mut answering => socket.send(encode(&answer)).await?,
+            }
+        }
+    }
+}
+
+impl Told {
+    /// Sends what is new in `feed`. The right to it is judged after it was made, so nothing from after a kick goes out.
+    /// Returns the number of bytes.
+    async fn tell(
+        &mut self,
+        web: &Web,
+        socket: &mut Socket,
+        visitor: &Visitor,
+        feed: Feed,
+    ) -> Result<usize, End> {
+        visitor.entered.who.expect_enter(&visitor.room).await?;
+        let author = visitor.author()?;
+        let you = web.rooms.group.read(|shard| {
+            let unknown = || ApiError::RoomUnknown(visitor.room.clone());
+            let room = shard.room(&visitor.room).ok_or_else(unknown)?;
+            let role = shard.role(&author, room)?;
+            let you = Some((author.clone(), role, *room.settings()));
+            let has_changed = std::mem::replace(&mut self.you, you.clone()) != you;
+            Ok::<_, ApiError>(has_changed.then(|| You::of(&author, role, room)))
+        })?;
+        if let Some(you) = you {
+            socket.send(encode(&you)).await?;
+        }
+        let mut bytes = 0;
+        if feed.room.version != self.room_version {
+            bytes += self.tell_removals(web, socket, visitor, &author).await?;
+        }
+        for (newest, sent) in
+            [(feed.room, &mut self.room_version), (feed.here, &mut self.here_version)]
+        {
+            for message in newest.since(*sent, visitor.takes_changes) {
+                bytes += message.len();
+                socket.send(message).await?;
+            }
+            *sent = newest.version;
+        }
+        Ok(bytes)
+    }
+
+    /// Sends the visitor's removed requests if they have changed. Returns the number of bytes.
+    async fn tell_removals(
+        &mut self,
+        web: &Web,
+        socket: &mut Socket,
+        visitor: &Visitor,
+        author: &Author,
+    ) -> Result<usize, End> {
+        let user = User::of(author);
+        let removed = web.rooms.group.read(|it| removed::requests_of(it, &visitor.room, &user));
+        if removed == self.removed {
+            return Ok(0);
+        }
+        let describe = |it: &RemovedRequest| json!({"row": it.row, "title": it.title, "by": it.by});
+        let requests: Vec<_> = removed.iter().map(describe).collect();
+        let message = encode(&json!({"type": "removed", "requests": requests}));
+        let bytes = message.len();
+        socket.send(message).await?;
+        self.removed = removed;
+        Ok(bytes)
+    }
+}
+
+/// A room that is not known here may have been created a moment ago, so the leader is asked before it is called unknown.
+async fn subscribe(web: &Web, visitor: &Visitor) -> Result<watch::Receiver<Feed>, ApiError> {
+    let limit = web.rooms.watchers_max;
+    if web.feeds.pages() >= limit {
+        let full = format!(
+            "this node serves {limit} pages, its limit (--max-connections); try another node"
+        );
+        return Err(ApiError::Unavailable(full));
+    }
+    if let Some(feed) = web.feeds.subscribe(&visitor.room) {
+        return Ok(feed);
+    }
+    Box::pin(web.rooms.forwarder.catch_up(CATCH_UP_TIMEOUT)).await?;
+    web.feeds.subscribe(&visitor.room).ok_or_else(|| ApiError::RoomUnknown(visitor.room.clone()))
+}

@@ -1,0 +1,140 @@
+//! Creating a room, and the lists that are too long for its socket.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::Response;
+use bytes::Bytes;
+use http::Extensions;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::error::http_error::HttpError;
+use jam_people::Requester;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::RoomCode;
+use jam_proto::room::Room;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::command::Kind;
+use jam_proto::wire::v1::rooms_server::Rooms;
+use jam_proto::wire::v1::{self as wire, OpenSessionRequest, SubmitRequest};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::Web;
+use super::library::look;
+use super::messages::{Person, call, parse, respond};
+use super::view::EntryView;
+
+const PAGE_ENTRIES: usize = 500;
+
+#[derive(Deserialize)]
+struct Create {
+    name: String,
+    #[serde(with = "hex")]
+    session: [u8; 16],
+    #[serde(default)]
+    user: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Query {
+    room: String,
+    offset: usize,
+    history: bool,
+    entry: Option<u64>,
+    title: Option<String>,
+}
+
+/// The code follows from the session, so a retry makes no second room.
+pub async fn create(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let Create { name, session, user } = parse(&body)?;
+    let mut bits = [0; 8];
+    blake3::Hasher::new_derive_key("jam web room code")
+        .update(&session)
+        .finalize_xof()
+        .fill(&mut bits);
+    let room = RoomCode::from_random(u64::from_le_bytes(bits)).to_string();
+    let open = OpenSessionRequest { session: session.to_vec(), user, deadline_ms: 0 };
+    web.rooms.open_session(call(&extensions, open)).await?;
+    let request = SubmitRequest {
+        session: session.to_vec(),
+        number: 1,
+        room: room.clone(),
+        command: Some(wire::Command { kind: Some(Kind::Create(wire::CreateRoom { name })) }),
+        deadline_ms: 0,
+    };
+    match web.rooms.apply(&Requester::of(&extensions), request, false).await?.rejection {
+        Some(wire::Rejection { code, message, .. }) => {
+            Err(HttpError { code: ErrorCode::from(code.as_str()), message, wait_ms: None })
+        }
+        None => Ok(respond(&json!({"room": room}))),
+    }
+}
+
+/// A page of the queue or the history. Each entry comes with its index and the total length of those before it.
+pub async fn queue(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let (Query { room, offset, history, entry, title }, now) =
+        (parse(&body)?, web.rooms.clock.now());
+    read(&web, &extensions, &room, move |shard, room| {
+        let at = now.max(room.last_effective());
+        let all = match history {
+            true => room.history_at(at).into_iter().rev().collect(),
+            false => room.queue_at(at),
+        };
+        let timed = all.iter().enumerate().scan(0, |sum_ms, (index, it)| {
+            let before_ms = *sum_ms;
+            *sum_ms += it.length().as_nanos() / 1_000_000;
+            Some((index, before_ms, it))
+        });
+        let matching = timed.filter(|(_, _, it)| {
+            entry.is_none_or(|id| id == it.id.0)
+                && title.as_ref().is_none_or(|title| *title == it.title)
+        });
+        let page = matching.skip(offset).take(PAGE_ENTRIES).map(|(index, before_ms, it)| {
+            let mut view = json!(EntryView::of(shard, room, it));
+            view["index"] = json!(index);
+            view["before_ms"] = json!(before_ms);
+            view
+        });
+        json!({"entries": Value::from_iter(page), "total": all.len()})
+    })
+    .await
+}
+
+/// All members and all banned people, as `jam room` lists them.
+pub async fn members(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let Query { room, .. } = parse(&body)?;
+    read(&web, &extensions, &room, |_, room| {
+        let members = room.members().into_iter();
+        let members =
+            members.map(|(it, role)| json!({"person": Person::from(it), "role": role.as_str()}));
+        let banned: Vec<_> = room.banned().map(Person::from).collect();
+        json!({"members": Value::from_iter(members), "banned": banned})
+    })
+    .await
+}
+
+async fn read(
+    web: &Web,
+    extensions: &Extensions,
+    room: &str,
+    read: impl FnOnce(&Shard, &Room) -> Value + Send + 'static,
+) -> Result<Response, HttpError> {
+    let (code, who) = (RoomCode::parse(room).map_err(ApiError::from)?, Requester::of(extensions));
+    who.expect_enter(&code).await?;
+    let room = web.rooms.group.read(|shard| shard.room_seen_by(who.person(), &code));
+    let room = room.ok_or(ApiError::RoomUnknown(code))?;
+    look(web, &who, move |shard, _| read(shard, &room)).await
+}

@@ -1,0 +1,229 @@
+//! `/web/session`: how a page gets an access token. Its refresh token stays in a cookie that no script can read.
+//!
+//! `jam` draws its next refresh token and writes it down first, so that a repeat is harmless. A page can't, since it never sees the
+//! token. So it sends a random salt that it keeps, and the next token follows from the old one and the salt. A thief who has only
+//! the cookie comes to another token, and is found out as any thief is.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use http::{Extensions, HeaderMap, header};
+use jam_api::services::admission::Proxied;
+use jam_api::services::auth::AuthService;
+use jam_engine::error::http_error::HttpError;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::people::secrets::RefreshToken;
+use jam_proto::wire::v1::accounts_server::Accounts;
+use jam_proto::wire::v1::auth_server::Auth;
+use jam_proto::wire::v1::{Credentials, LogOutRequest, Login, RefreshRequest};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::messages::{call, parse, respond};
+use super::{Web, cookie};
+
+/// What `jam devices` calls an unknown browser.
+const DEVICE: &str = "browser";
+
+#[derive(Deserialize)]
+#[serde(tag = "action", rename_all = "snake_case")]
+enum Action {
+    Renew {
+        renewal: String,
+    },
+    Resume {
+        #[serde(with = "hex")]
+        salt: [u8; 32],
+    },
+    Enter {
+        name: String,
+        #[serde(with = "hex")]
+        invite: Vec<u8>,
+        #[serde(with = "hex")]
+        attempt: [u8; 32],
+    },
+    Register(NewPassword),
+    Recover(NewPassword),
+    /// The one-time link of `jam host`.
+    Redeem {
+        #[serde(with = "hex")]
+        secret: [u8; 16],
+        #[serde(with = "hex")]
+        attempt: [u8; 32],
+    },
+    LogIn {
+        name: String,
+        password: String,
+        #[serde(with = "hex")]
+        attempt: [u8; 32],
+    },
+}
+
+#[derive(Deserialize)]
+struct NewPassword {
+    #[serde(default)]
+    name: String,
+    password: String,
+    #[serde(default, with = "hex")]
+    invite: Vec<u8>,
+    #[serde(with = "hex")]
+    attempt: [u8; 32],
+}
+
+pub async fn session(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let auth = AuthService(web.accounts.directory.clone());
+    let credentials = |name, token: RefreshToken| Credentials {
+        name,
+        device: device_name(&headers),
+        refresh_token: token.0.to_vec(),
+        ..Credentials::default()
+    };
+    let (login, token) = match parse(&body)? {
+        Action::Renew { renewal } => {
+            let login = describe(auth.0.renew(&renewal).await?);
+            return Ok(respond(
+                &json!({"login": login, "needs_login": needs_login(&web, &extensions)}),
+            ));
+        }
+        Action::Enter { name, invite, attempt } => {
+            let token = first_token(attempt);
+            let credentials = Credentials { invite, ..credentials(name, token) };
+            (auth.enter(call(&extensions, credentials)).await?, token)
+        }
+        Action::Register(NewPassword { name, password, invite, attempt }) => {
+            let token = first_token(attempt);
+            let credentials = Credentials { password, invite, ..credentials(name, token) };
+            (auth.register(call(&extensions, credentials)).await?, token)
+        }
+        Action::Recover(NewPassword { name, password, invite, attempt }) => {
+            let token = first_token(attempt);
+            let credentials = Credentials { password, invite, ..credentials(name, token) };
+            (auth.recover(call(&extensions, credentials)).await?, token)
+        }
+        Action::Redeem { secret, attempt } => {
+            let (token, invite) = (first_token(attempt), secret.to_vec());
+            let credentials = Credentials { invite, ..credentials(String::new(), token) };
+            (auth.log_in(call(&extensions, credentials)).await?, token)
+        }
+        Action::LogIn { name, password, attempt } => {
+            let token = first_token(attempt);
+            let credentials = Credentials { password, ..credentials(name, token) };
+            (auth.log_in(call(&extensions, credentials)).await?, token)
+        }
+        Action::Resume { salt } => {
+            let Some(old) = cookie::read(&web, &headers) else {
+                return Ok(answer(&web, &extensions, &headers, None));
+            };
+            let token = old.successor(blake3::keyed_hash(&salt, &old.0).into());
+            let request = RefreshRequest {
+                refresh_token: old.0.to_vec(),
+                next: token.0.to_vec(),
+                ..Default::default()
+            };
+            match auth.refresh(call(&extensions, request)).await {
+                Err(ended) if ErrorCode::of(&ended) == Some(ErrorCode::LoggedOut) => {
+                    return Ok(answer(&web, &extensions, &headers, None));
+                }
+                // A guest was away for too long. The cookie stays, since this node's date may be wrong.
+                Err(lapsed) if ErrorCode::of(&lapsed) == Some(ErrorCode::InviteVoid) => {
+                    let needs_login = needs_login(&web, &extensions);
+                    return Ok(respond(
+                        &json!({"login": null, "needs_login": needs_login, "lapsed": true}),
+                    ));
+                }
+                login => (login?, token),
+            }
+        }
+    };
+    let renewal = auth.0.renewal_for(login.get_ref()).await?;
+    Ok(answer(&web, &extensions, &headers, Some((describe((login.into_inner(), renewal)), token))))
+}
+
+/// Gives a browser its tokens, once the log has the device of its attempt.
+pub(super) async fn start_login(
+    web: &Web,
+    extensions: &Extensions,
+    headers: &HeaderMap,
+    attempt: [u8; 32],
+) -> Result<Response, HttpError> {
+    let (auth, first) = (AuthService(web.accounts.directory.clone()), first_token(attempt));
+    let token = first.successor(blake3::keyed_hash(&attempt, &first.0).into());
+    let request = RefreshRequest {
+        refresh_token: first.0.to_vec(),
+        next: token.0.to_vec(),
+        ..Default::default()
+    };
+    let login = auth.refresh(call(extensions, request)).await?.into_inner();
+    let renewal = auth.0.renewal_for(&login).await?;
+    Ok(answer(web, extensions, headers, Some((describe((login, renewal)), token))))
+}
+
+/// Ends this browser's login. A guest is forgotten then.
+pub async fn log_out(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    headers: HeaderMap,
+) -> Result<Response, HttpError> {
+    web.accounts.log_out(call(&extensions, LogOutRequest::default())).await?;
+    Ok(answer(&web, &extensions, &headers, None))
+}
+
+/// Tells a person's browsers apart. A user agent also names those that it imitates, so the order matters.
+pub(super) fn device_name(headers: &HeaderMap) -> String {
+    let agent = headers.get(header::USER_AGENT).and_then(|it| it.to_str().ok()).unwrap_or_default();
+    let browsers = [
+        ("Edg", "Edge"),
+        ("Firefox", "Firefox"),
+        ("FxiOS", "Firefox"),
+        ("Chrome", "Chrome"),
+        ("CriOS", "Chrome"),
+        ("Safari", "Safari"),
+    ];
+    let browser = browsers.iter().find(|it| agent.contains(it.0)).map_or(DEVICE, |it| it.1);
+    let systems = ["iPhone", "iPad", "Android", "Windows", "Mac", "Linux"];
+    match systems.into_iter().find(|system| agent.contains(*system)) {
+        Some(system) => format!("{browser} on {system}"),
+        None => browser.to_owned(),
+    }
+}
+
+/// The same attempt gives the same device, so a repeat uses no invite up.
+pub(super) fn first_token(attempt: [u8; 32]) -> RefreshToken {
+    let mut token = RefreshToken([0; 48]);
+    let mut hasher = blake3::Hasher::new_derive_key("jam 2026-12-25 a page's first refresh token");
+    hasher.update(&attempt).finalize_xof().fill(&mut token.0);
+    token
+}
+
+/// Without a login, the cookie goes.
+fn answer(
+    web: &Web,
+    extensions: &Extensions,
+    asked: &HeaderMap,
+    login: Option<(Value, RefreshToken)>,
+) -> Response {
+    let cookie = cookie::write(web, asked, login.as_ref().map(|(_, token)| *token));
+    let login = login.map(|(login, _)| login);
+    let message = json!({"login": login, "needs_login": needs_login(web, extensions)});
+    ([(header::SET_COOKIE, cookie)], respond(&message)).into_response()
+}
+
+fn needs_login(web: &Web, extensions: &Extensions) -> bool {
+    web.settings.needs_login || extensions.get::<Proxied>().is_some()
+}
+
+/// A login and its renewal credential, as a page gets them.
+fn describe(
+    (Login { access_token, lifetime_secs, person, .. }, renewal): (Login, String),
+) -> Value {
+    let person =
+        person.map(|it| json!({"id": hex::encode(it.id), "name": it.name, "kind": it.kind}));
+    json!({"access_token": access_token, "lifetime_secs": lifetime_secs, "person": person, "renewal": renewal})
+}

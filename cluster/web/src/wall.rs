@@ -1,0 +1,87 @@
+//! `/web/wall`: the guest link on a wall screen.
+//!
+//! The cluster stores only hashes of invites, so it cannot hand a new link to a wall. Instead, the wall and its owner share a
+//! random key, and each link's secret is a keyed hash of the minute in which it was made. The wall finds the open one. A guest
+//! who knows one link cannot compute the next, and the key gives no right to make one.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::response::Response;
+use bytes::Bytes;
+use http::Extensions;
+use jam_engine::error::api_error::ApiError;
+use jam_engine::error::http_error::HttpError;
+use jam_people::Requester;
+use jam_proto::ids::RoomCode;
+use jam_proto::people::secrets::InviteSecret;
+use jam_proto::people::{Purpose, Role};
+use jam_proto::settings::Cap;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::InviteRequest;
+use jam_proto::wire::v1::accounts_server::Accounts;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::Web;
+use super::links::admits_guests;
+use super::messages::{call, parse, respond};
+
+const LIFETIME_MINUTES: i64 = 24 * 60;
+/// Further links in one minute borrow later minutes. Ended invites are remembered for an hour, so no secret is used twice.
+const AHEAD_MINUTES: i64 = 30;
+
+#[derive(Deserialize)]
+struct Wall {
+    room: String,
+    #[serde(with = "hex")]
+    key: [u8; 32],
+    /// Makes a link if there is none.
+    #[serde(default)]
+    create: bool,
+}
+
+pub async fn link(
+    State(web): State<Arc<Web>>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Response, HttpError> {
+    let (Wall { room, key, create }, who) = (parse(&body)?, Requester::of(&extensions));
+    let room = RoomCode::parse(&room).map_err(ApiError::from)?;
+    let directory = web.accounts.directory.clone();
+    directory.limits.account.take(who.person())?;
+    who.expect_enter(&room).await?;
+    if create {
+        directory.catch_up().await?;
+    }
+    let (purpose, now) = (Purpose::Room(room, Role::Guest), directory.now_unix() / 60);
+    let (wanted, state) = (purpose.clone(), directory.group.read(Shard::clone));
+    let uses = state.settings().cap(Cap::InviteUses) as u32;
+    let search = web.rooms.encoder.prepare(move || {
+        let links = |from: i64| {
+            (from..=now + AHEAD_MINUTES).filter_map(move |minute| {
+                let secret =
+                    blake3::keyed_hash(&key, &minute.to_le_bytes()).as_bytes()[..16].to_vec();
+                Some((InviteSecret::from_wire(&secret).ok()?.id(), secret))
+            })
+        };
+        let open = links(now - LIFETIME_MINUTES).rfind(|(id, _)| {
+            state.people().invite(*id).is_some_and(|invite| invite.purpose == wanted)
+                && directory.is_invite_open(*id)
+                && admits_guests(&state, *id)
+        });
+        let unused = links(now).find(|(id, _)| state.people().invite(*id).is_none());
+        [open, unused].map(|link| link.map(|(_, secret)| secret))
+    });
+    let [mut open, unused] =
+        search.await.map_err(|error| ApiError::Unavailable(error.to_string()))?;
+    if create && open.is_none() {
+        let secret =
+            unused.ok_or(ApiError::RateLimited { what: "new wall links", wait_ms: 60_000 })?;
+        open = Some(secret.clone());
+        let (purpose, lifetime_secs) = (Some(purpose.to_wire()), 60 * LIFETIME_MINUTES as u32);
+        let request = InviteRequest { secret, purpose, lifetime_secs, uses };
+        web.accounts.invite(call(&extensions, request)).await?;
+    }
+    Ok(respond(&json!({"secret": open.map(hex::encode)})))
+}
