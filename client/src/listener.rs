@@ -1,11 +1,11 @@
-//! A listener: everything of `jam join` but the terminal.
+//! A listener: all of `jam join` except the terminal interface.
 //!
-//! Starts the parts that need each other only through what they publish, and passes on what they want of each other: the
-//! follower keeps the room, the clock keeps shared time, the cache fetches songs, and the player plays from these three.
-//! Whatever falls silent, the others go on with what they have.
+//! It starts four parts and passes state between them. The follower keeps the room up to date, the clock estimates shared time,
+//! the cache fetches songs, and the player plays from these three. The parts depend only on the values that the others publish,
+//! so if one of them stalls, the others continue with what they have.
 //!
-//! All that it asks of its machine it asks of its dialer's [`World`](jam_world::World), and it waits for no thread before it
-//! is stopped: it runs as well in one thread and in simulated time.
+//! It accesses the machine only through its dialer's [`World`](jam_world::World), and waits for no thread until it is stopped. So
+//! it also runs in a single thread and in simulated time.
 //!
 //! ```no_run
 //! # async fn listen(config: jam_client::listener::ListenerConfig) -> Result<(), jam_client::error::Failure> {
@@ -57,31 +57,31 @@ use crate::songs::disk::DiskCache;
 use crate::songs::plan::WantedTrack;
 use crate::songs::quality::QualityLimit;
 
-/// How often the parts are looked at.
+/// How often the parts are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// While a song sounds and nothing is waited for.
+/// The poll interval while a song is playing and nothing is awaited.
 const CALM_POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// Songs that are fetched ahead, the current one included.
+/// How many songs are fetched ahead, including the current one.
 const SONGS_AHEAD: usize = 4;
 
-/// Whom to listen to, and how.
+/// The settings of a listener.
 pub struct ListenerConfig {
-    /// How nodes are reached, and on which machine this is.
+    /// Connects to nodes, and gives access to the machine.
     pub dialer: Dialer,
-    /// The cluster's id: nodes of another one don't count. [`ClusterConnection::id`](crate::net::connection::ClusterConnection::id)
-    /// has it.
+    /// The cluster's id, from [`ClusterConnection::id`](crate::net::connection::ClusterConnection::id). Nodes of other clusters
+    /// are ignored.
     pub cluster: Vec<u8>,
-    /// The nodes that are known already; they tell of others.
+    /// The addresses of known nodes. The other nodes are discovered through them.
     pub addresses: Vec<Address>,
-    /// The room.
+    /// The room to listen to.
     pub room: RoomCode,
-    /// Who listens, for those who look.
+    /// The user name under which others see this listener.
     pub user: String,
     /// Where songs are kept.
     pub cache: DiskCache,
     /// The best quality that is fetched.
     pub quality: QualityLimit,
-    /// What they are played on.
+    /// The settings of the player.
     pub player: PlayerConfig,
 }
 
@@ -106,11 +106,11 @@ pub struct Listener {
     pub(crate) relay: Option<Relay>,
 }
 
-/// What differs in the reports of a listener that passes its sound on.
+/// Adjusts the reports of a listener that relays its audio to other devices.
 pub(crate) struct Relay {
-    /// How far its player runs ahead. That is left out of its need, or it would delay everybody's commands.
+    /// How far its player runs ahead. This is subtracted from the reported `need_ns`, or it would delay everybody's commands.
     pub ahead_ns: i64,
-    /// Whom it plays to. With nobody, it sends no reports, and so does not count as a listener.
+    /// A label for the devices that it plays to. Without any it sends no reports, and so does not count as a listener.
     pub audience: Option<String>,
 }
 
@@ -121,22 +121,22 @@ impl Relay {
     }
 }
 
-/// How it goes at one moment.
+/// The state of a listener at one moment.
 #[derive(Clone, Debug)]
 pub struct ListenerSnapshot {
     /// The room as far as it is known.
     pub room: Option<Arc<Room>>,
-    /// Which node sends it; `None`: none does.
+    /// The node that sends the room's events, if there is one.
     pub followed: Option<Followed>,
-    /// What is known of shared time.
+    /// The estimate of shared time.
     pub clock: Option<Arc<ClockView>>,
-    /// Shared time, by that.
+    /// The current shared time, by that estimate.
     pub now: Option<SharedTime>,
     /// The raw clock at the same moment, ns.
     pub raw_ns: i64,
-    /// What sounds.
+    /// The player's status.
     pub status: PlayerStatus,
-    /// Whether the song that is current for the player is on this machine, for the next second at least.
+    /// Whether at least the next second of the player's current song is on this machine.
     pub song_here: bool,
 }
 
@@ -144,7 +144,7 @@ impl Listener {
     /// Starts all parts. Needs tokio's runtime.
     ///
     /// # Errors
-    /// If the output can't be opened, or there is no thread.
+    /// If the output can't be opened, or a thread can't be started.
     pub fn start(config: ListenerConfig) -> Result<Self, Failure> {
         let nodes = NodeDirectory::new(config.dialer.clone(), config.addresses.clone());
         Self::start_among(config, nodes)
@@ -212,8 +212,8 @@ impl Listener {
         })
     }
 
-    /// Listens until the nodes refuse the room, which they do at the beginning or when the login ends. `hear` is told how it goes, a few
-    /// times a second and whenever there are news.
+    /// Listens until the nodes refuse the room, which happens at the start or when the login ends. Calls `hear` with a snapshot a
+    /// few times a second, and whenever there is news.
     pub async fn run(&mut self, mut hear: impl FnMut(ListenerSnapshot, Option<News>)) -> Failure {
         loop {
             match self.next(self.look_every()).await {
@@ -223,8 +223,8 @@ impl Listener {
         }
     }
 
-    /// The next news, or none `within` that time. Whoever has a loop of their own calls this and [`Listener::look`] in turn:
-    /// the room is followed only meanwhile. May be called off at any time.
+    /// Waits for the next news, and returns `None` if there is none `within` that time. A caller with its own loop alternates
+    /// between this and [`Listener::look`]. The room is followed only while this call is awaited. It is cancel safe.
     ///
     /// # Errors
     /// If the nodes refuse the room.
@@ -236,18 +236,19 @@ impl Listener {
         }
     }
 
-    /// News that has come and that nobody has taken. Once there is none, every event of [`Listener::room`] was told.
+    /// Returns queued news without waiting. Once there is none, every event in [`Listener::room`] has been delivered.
     pub fn waiting_news(&mut self) -> Option<News> {
         let news = self.news.try_recv().ok()?;
         Some(self.pass_on(news))
     }
 
-    /// How long the parts do without another look.
+    /// The longest time that should pass between two calls of [`Listener::look`].
     pub fn look_every(&self) -> Duration {
         if self.sounding.load(Ordering::Relaxed) { CALM_POLL_INTERVAL } else { POLL_INTERVAL }
     }
 
-    /// Looks at how it goes, and passes on what the parts want of each other.
+    /// Takes a snapshot, and passes state between the parts: whether audio is playing, which songs to fetch, and the listener's
+    /// report.
     pub fn look(&self) -> ListenerSnapshot {
         let status = self.player.status();
         let room = self.room.load_full();
@@ -272,12 +273,12 @@ impl Listener {
         ListenerSnapshot { room, followed, clock, now, raw_ns, status, song_here }
     }
 
-    /// Whether an entry's song is on this machine, for a second at least from one of its frames on.
+    /// Whether at least one second of an entry's song, from `frame` on, is on this machine.
     pub fn has_sound(&self, entry: &Entry, frame: u64) -> bool {
         self.songs.has(&entry.track, frame, frame + u64::from(entry.sample_rate))
     }
 
-    /// What plays, to change its volume.
+    /// The player, for example to change its volume.
     pub fn player(&self) -> &Player {
         &self.player
     }
@@ -292,7 +293,7 @@ impl Listener {
         self.room.load_full()
     }
 
-    /// Stops all parts, and waits until they have; what sounded last.
+    /// Stops all parts and waits for them. Returns the player's last status.
     pub async fn stop(mut self) -> PlayerStatus {
         let status = self.player.status();
         self.player.stop();
@@ -304,7 +305,7 @@ impl Listener {
     fn pass_on(&self, news: News) -> News {
         match &news {
             News::Happened(event) => self.player.changed(event.stamp),
-            // Most of them change what is to be played.
+            // Most news changes what is to be played.
             _ => self.player.wake(),
         }
         news
@@ -354,7 +355,8 @@ impl Listener {
         }
     }
 
-    /// How long a change takes until it can sound here: as it was lately, or by what is known of the way and the device.
+    /// How long a change takes until it can be heard here. This is the recent measurement, or else the sum of the network delay
+    /// and the output delay.
     fn need_ns(&self, status: &PlayerStatus) -> Option<i64> {
         let expected_ns = || Some(self.way.ns()? + status.response.reach_ns?);
         status.response.need_ns.or_else(expected_ns)

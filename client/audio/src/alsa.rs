@@ -1,4 +1,4 @@
-//! What ALSA prints and lists that is of no use to a person.
+//! Hides ALSA's console messages and its unusable outputs, and reads its configuration.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -8,7 +8,7 @@ use alsa::{Direction, Output};
 use rustix::io::Errno;
 use rustix::stdio::dup2_stderr;
 
-/// What opening an output fails with when there is no card or sound server behind it.
+/// The errors from opening an output that has no card or sound server behind it.
 const NOTHING_THERE: [Errno; 6] = [
     Errno::NOENT,
     Errno::NODEV,
@@ -18,7 +18,7 @@ const NOTHING_THERE: [Errno; 6] = [
     Errno::HOSTUNREACH,
 ];
 
-/// Does `work`. What ALSA would print to standard error meanwhile, on this thread, goes to the log. Calls must not be nested.
+/// Runs `work`, and logs what ALSA would meanwhile print to standard error on this thread. Calls must not be nested.
 pub(crate) fn without_its_prints<T>(work: impl FnOnce() -> T) -> T {
     let printed = Output::local_error_handler();
     let done = work();
@@ -28,9 +28,9 @@ pub(crate) fn without_its_prints<T>(work: impl FnOnce() -> T) -> T {
     done
 }
 
-/// Whether nobody could ever hear the output of this name: it discards what it gets, or there is nothing behind it.
+/// Whether the named output can never be heard, because it discards its input or has no device behind it.
 pub(super) fn is_silent(pcm: &str) -> bool {
-    // These are there for as long as their card is, and some can't be opened twice.
+    // These outputs exist for as long as their card does, and some can't be opened twice.
     if pcm.contains("CARD=") {
         return false;
     }
@@ -43,14 +43,15 @@ pub(super) fn is_silent(pcm: &str) -> bool {
     }
 }
 
-/// Whether it leads to ALSA's null device and to no file, whatever else there is on the way.
+/// Whether the output's chain of plugins ends in ALSA's null device and writes no file.
 fn discards(open: &PCM) -> bool {
     let Ok(mut description) = Output::buffer_open() else { return false };
     let described = open.dump(&mut description).map(|()| description.to_string());
     described.is_ok_and(|text| text.contains("Null PCM") && !text.contains("File PCM"))
 }
 
-/// Does `work` with standard error closed to C libraries. Other Rust threads wait for its lock, so they lose nothing.
+/// Runs `work` with standard error redirected to `/dev/null`, to silence C libraries. Other Rust threads wait for the lock on
+/// standard error, so their output is not lost.
 fn without_stderr<T>(work: impl FnOnce() -> T) -> T {
     let stderr = std::io::stderr().lock();
     let null = File::options().write(true).open("/dev/null");

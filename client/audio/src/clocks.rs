@@ -1,7 +1,7 @@
-//! Telling one of a machine's clocks by another.
+//! Converts between the clocks of one machine.
 //!
-//! Devices stamp by CLOCK_MONOTONIC, which NTP slews, or by a clock of their own; shared time is
-//! told by CLOCK_MONOTONIC_RAW, which nothing touches.
+//! Devices take timestamps from CLOCK_MONOTONIC, which NTP slews, or from a clock of their own. Shared time is mapped from
+//! CLOCK_MONOTONIC_RAW, which nothing adjusts.
 
 use jam_world::Clock;
 
@@ -15,26 +15,26 @@ pub fn differ(one_ns: i64, other_ns: i64) -> bool {
     (one_ns - other_ns).abs() > SLEPT_NS
 }
 
-/// CLOCK_MONOTONIC ↔ another clock: a line through recent readings.
+/// A linear map between CLOCK_MONOTONIC and another clock, fitted to recent readings.
 #[derive(Clone, Copy, Debug)]
 pub struct ClockPair {
     mono_ns: i64,
     ahead_ns: i64,
-    /// By how much the other clock is faster, as a ratio.
+    /// How much faster the other clock runs, as a ratio.
     slope: f64,
-    /// Where the slope is measured from.
+    /// The reading from which the slope is measured.
     since: (i64, i64),
 }
 
 /// Long enough for the slope to be good to a ppm, short enough to follow NTP.
 const SLOPE_OVER_NS: i64 = 2_000_000_000;
-/// No suspend is as short.
+/// The threshold for detecting a suspend. No real one is this short.
 const SLEPT_NS: i64 = 20_000_000;
-/// Readings for the tightest bracket.
+/// How many readings are taken to find the tightest bracket.
 const TRIES: usize = 5;
 
 impl ClockPair {
-    /// From readings of the machine's CLOCK_MONOTONIC and of the other clock now.
+    /// Reads the machine's CLOCK_MONOTONIC and the other clock for the first time.
     pub fn new(machine: &dyn Clock, other_ns: impl Fn() -> i64) -> Self {
         let (mono_ns, ahead_ns) = bracket(machine, other_ns);
         Self { mono_ns, ahead_ns, slope: 0.0, since: (mono_ns, ahead_ns) }
@@ -51,12 +51,12 @@ impl ClockPair {
         }
     }
 
-    /// The other clock at a monotonic reading.
+    /// Converts a reading of CLOCK_MONOTONIC to the other clock.
     pub fn other(&self, mono_ns: i64) -> i64 {
         mono_ns + self.ahead_ns + ((mono_ns - self.mono_ns) as f64 * self.slope).round() as i64
     }
 
-    /// The monotonic clock at a reading of the other.
+    /// Converts a reading of the other clock to CLOCK_MONOTONIC.
     pub fn mono(&self, other_ns: i64) -> i64 {
         let mono = other_ns - self.ahead_ns;
         mono - ((mono - self.mono_ns) as f64 * self.slope / (1.0 + self.slope)).round() as i64

@@ -13,11 +13,11 @@ use super::{AudioError, alsa, priority, pulse};
 
 /// A running cpal stream. Stops when dropped.
 pub struct CpalDevice {
-    /// For people.
+    /// The display name.
     pub name: String,
-    /// As `jam outputs` has it.
+    /// The id that `jam outputs` lists.
     pub id: String,
-    /// Frames a second.
+    /// The sample rate.
     pub rate: u32,
     stream: CpalStream,
 }
@@ -25,22 +25,23 @@ pub struct CpalDevice {
 /// An output that `--output` can name.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct OutputInfo {
-    /// What `--output` takes.
+    /// The value to pass to `--output`.
     pub id: String,
-    /// For people.
+    /// The display name.
     pub name: String,
     /// Whether it is the default.
     pub default: bool,
 }
 
-/// Two such buffers are in the device: 43 ms at up to 48 kHz, and as long at other rates. Half of it underruns on a loaded machine.
+/// The device holds two such buffers: 43 ms at up to 48 kHz, and the same time at higher rates. Half this size underruns on a
+/// loaded machine.
 const BUFFER_FRAMES: u32 = 1024;
-/// For a card that moves in long steps, and for a sound server, which keeps part of the buffer for its sink.
+/// The size for a card whose pointer moves in long steps, and for a sound server, which keeps part of the buffer for its sink.
 const LONG_BUFFER_FRAMES: u32 = 2 * BUFFER_FRAMES;
 const BUFFER_RATE: u32 = 48_000;
 const RATES: [u32; 2] = [48_000, 44_100];
 
-/// The outputs of a host (`None`: the usual one) that somebody could hear.
+/// Lists the audible outputs of a host. `None` selects the default host.
 pub fn list_outputs(host: Option<&str>) -> Result<Vec<OutputInfo>, AudioError> {
     alsa::without_its_prints(|| outputs_of(&*open_host(host, None)?))
 }
@@ -170,14 +171,13 @@ fn find_in(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, Audi
     found.cloned().ok_or_else(|| AudioError::UnknownDevice(wanted.to_owned()))
 }
 
-/// From the best on.
+/// The supported sample formats, best first.
 const FORMATS: [SampleFormat; 4] =
     [SampleFormat::F32, SampleFormat::I32, SampleFormat::I24, SampleFormat::I16];
-/// The highest sample that fits: its conversion from floats wraps around above that, where those of the others saturate.
+/// The highest sample that fits into `I24`. Above it the conversion from floats wraps around, whereas the other formats saturate.
 pub(super) const I24_MAX: f32 = 1.0 - 1.0 / (1 << 23) as f32;
 
-/// The best of what the device offers: our rates before others, floats before integers, stereo
-/// before the rest.
+/// Chooses the best configuration that the device offers. It prefers a rate in `RATES`, then stereo, then floats over integers.
 fn choose(
     offered: impl Iterator<Item = SupportedStreamConfigRange>,
     name: &str,
@@ -211,7 +211,8 @@ fn choose(
     Ok((config, range.sample_format()))
 }
 
-/// Stereo to the device's channels: the mean for one, silence on more than two. No sample is further than `top` from 0.
+/// Maps stereo to the device's channels. Mono gets the mean, and channels beyond the second get silence. Samples are clamped to
+/// ±`top`.
 pub(super) fn spread<T: FromSample<f32> + Copy>(
     stereo: &[f32],
     out: &mut [T],

@@ -19,19 +19,20 @@ use super::{priority, stream_clock};
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 /// cpal repeats a failed ALSA call at once, which at real-time priority would take a whole processor.
 const ERROR_PAUSE: Duration = Duration::from_millis(2);
-/// A card asks for sound up to one step late, which takes from the 21 ms that a callback has. A busy machine needs them all.
+/// A card asks for audio up to one step late, which shortens the 21 ms that a callback has. A busy machine needs all of that
+/// time.
 const LONG_STEP_NS: i64 = 2_500_000;
 /// How often, and how many times at most, a new stream is checked for having started.
 const START_POLL_INTERVAL: Duration = Duration::from_millis(1);
 const START_POLLS_MAX: usize = 100;
 
-/// Why a stream is gone.
+/// The values of `CpalStream::lost`, which say why a stream is gone.
 const UNPLUGGED: u8 = 1;
 const INVALIDATED: u8 = 2;
 
-/// Plays a ring, and stamps it by the raw clock. Stops when dropped.
+/// Plays from a ring, and stamps the frames with the raw clock. Stops when dropped.
 pub(super) struct CpalStream {
-    /// `None` only while it is dropped.
+    /// This is `None` only during `drop`.
     stream: Option<cpal::Stream>,
     is_server: bool,
     rate: u32,
@@ -132,7 +133,7 @@ fn build<T: SizedSample + FromSample<f32>>(
             let raw_ns = machine.raw_ns();
             let mono_ns = machine.mono_ns();
             if !raised {
-                // Where it is not allowed, the player's own thread has told.
+                // If this is not allowed, the player's thread has already logged that.
                 let _ = priority::raise();
                 raised = true;
             }
@@ -155,7 +156,7 @@ fn build<T: SizedSample + FromSample<f32>>(
                 spread(sound, part, channels, top);
             }
         },
-        // This runs between callbacks: it does not log or lock either.
+        // The error callback runs between data callbacks, so it must not log or lock either.
         move |error| match error.kind() {
             ErrorKind::Xrun => {
                 ran_out.store(true, Ordering::Relaxed);

@@ -11,11 +11,11 @@ use super::{AudioError, PlayerConfig};
 
 /// A running device.
 pub struct Device {
-    /// For people.
+    /// The display name.
     pub name: String,
-    /// As `jam outputs` has it; empty: it is not real.
+    /// The id that `jam outputs` lists. It is empty for a virtual device.
     pub id: String,
-    /// Frames a second.
+    /// The sample rate.
     pub rate: u32,
     /// How many stamps are wrong after a start or an underrun.
     pub settle: u32,
@@ -80,7 +80,7 @@ impl Device {
         Ok((Self { name, id, rate, settle: 0, kind }, line))
     }
 
-    /// An instant of its stamps as one of the raw clock.
+    /// Converts the time of one of the device's stamps to the raw clock.
     pub fn raw_ns(&self, at_ns: i64, clocks: &ClockPair) -> i64 {
         match &self.kind {
             DeviceKind::Cpal(_) => at_ns,
@@ -96,7 +96,7 @@ impl Device {
         }
     }
 
-    /// Whether a device that gives no stamps for long is to be opened anew.
+    /// Whether the device should be reopened if it delivers no stamps for a long time.
     pub fn may_hang(&self) -> bool {
         matches!(self.kind, DeviceKind::Cpal(_))
     }

@@ -1,4 +1,4 @@
-//! What is due at an instant, as the renderer compares it: by song and origin, not by position.
+//! What the room schedules at an instant. The renderer compares this by song and origin, not by position.
 
 use jam_proto::event::Entry;
 use jam_proto::ids::{EntryId, TrackId};
@@ -7,29 +7,28 @@ use jam_proto::time::{FLICKS_PER_SECOND, Flicks, SharedTime};
 
 use super::PlayerState;
 
-/// What is due for a while.
+/// What the room schedules for a stretch of time.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Due {
     /// `Playing`, `Paused` or `Ended`.
     pub state: PlayerState,
     /// The current song.
     pub song: Option<Song>,
-    /// While playing: when the song's first frame was due. Two instants of one uninterrupted
-    /// playing have the same origin, to the flick. Else: when its current frame would have been
-    /// due at time 0.
+    /// While playing, this is when the song's first frame was due. It stays the same, to the flick, during uninterrupted
+    /// playback. In other states it is time 0 minus the current position.
     pub origin: SharedTime,
 }
 
 /// The current song.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Song {
-    /// Its entry.
+    /// The song's queue entry.
     pub entry: EntryId,
-    /// Its bytes.
+    /// The id of the song's file.
     pub track: TrackId,
-    /// Its exact length.
+    /// The exact length in frames.
     pub frames: u64,
-    /// Its rate.
+    /// The sample rate.
     pub rate: u32,
 }
 
@@ -52,7 +51,7 @@ impl Due {
         self.song.filter(|_| self.state == PlayerState::Playing)
     }
 
-    /// The song's position in its frames at `playhead`: a fraction.
+    /// The position in the song at `playhead`, in fractional frames.
     pub fn frame_at(&self, playhead: Playhead) -> f64 {
         let Some(song) = self.song else { return 0.0 };
         let flicks = match self.state {
@@ -64,23 +63,23 @@ impl Due {
 }
 
 impl Song {
-    /// Of an entry.
+    /// The song of a queue entry.
     pub fn of(entry: &Entry) -> Self {
         Self { entry: entry.id, track: entry.track, frames: entry.frames, rate: entry.sample_rate }
     }
 
-    /// Its exact length.
+    /// The song's exact duration.
     pub fn length(&self) -> Flicks {
         Flicks::from_frames(self.frames, self.rate)
     }
 
-    /// Its frames in a flick.
+    /// The number of the song's frames in one flick.
     pub fn frames_per_flick(&self) -> f64 {
         f64::from(self.rate) / FLICKS_PER_SECOND as f64
     }
 }
 
-/// The renderer's place on the time line of the room: shared time, to a fraction of a flick.
+/// The renderer's position on the room's timeline: shared time, to a fraction of a flick.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Playhead {
     at: SharedTime,
@@ -88,17 +87,17 @@ pub struct Playhead {
 }
 
 impl Playhead {
-    /// At a whole flick.
+    /// Creates a playhead at a whole flick.
     pub fn new(at: SharedTime) -> Self {
         Self { at, fraction: 0.0 }
     }
 
-    /// The last whole flick.
+    /// The position, rounded down to a whole flick.
     pub fn time(&self) -> SharedTime {
         self.at
     }
 
-    /// Later by so many flicks.
+    /// Returns the playhead advanced by `flicks`.
     pub fn after(&self, flicks: f64) -> Self {
         let sum = self.fraction + flicks;
         let whole = sum.floor();

@@ -1,8 +1,8 @@
-//! Short fades where sound is not continuous: what sounded dies away while what follows comes up.
+//! Short cross-fades at discontinuities: the old audio fades out while the new audio fades in.
 
 use super::ring::CHANNELS;
 
-/// The end of what sounded, fading out, and how far what follows has come up.
+/// The tail of the old audio, which fades out, and the progress of the fade-in.
 pub struct Fade {
     tail: Vec<f32>,
     tail_at: usize,
@@ -14,28 +14,29 @@ pub struct Fade {
 const FADE_MS: usize = 5;
 
 impl Fade {
-    /// For a device of `rate` frames a second.
+    /// Creates the fades for a device with this sample rate.
     pub fn new(rate: u32) -> Self {
         let frames = rate as usize * FADE_MS / 1000;
         Self { tail: vec![0.0; frames * CHANNELS], tail_at: frames, frames, up_at: frames }
     }
 
-    /// Nothing fades.
+    /// Cancels both fades.
     pub fn clear(&mut self) {
         self.tail_at = self.frames;
         self.up_at = self.frames;
     }
 
-    /// Samples that sound while something fades.
+    /// The length of a fade in samples.
     pub fn samples(&self) -> usize {
         self.tail.len()
     }
 
-    /// What sounded ends here: `render` gives how it would go on, and that fades out, from as far as it had come up.
+    /// Fades out the current audio, from the level that its fade-in had reached. `render` supplies how that audio would have
+    /// continued.
     pub fn out(&mut self, render: impl FnOnce(&mut [f32])) {
         let level = self.up_at as f32 / self.frames as f32;
         let mut rest = std::mem::take(&mut self.tail);
-        // What was still fading is cut short: an equal fade of the sum needs no memory of it.
+        // The rest of an earlier fade-out is added to the new tail, so it needs no state of its own.
         let fading = self.frames - self.tail_at;
         rest.copy_within(self.tail_at * CHANNELS.., 0);
         let (old, _) = rest.split_at(fading * CHANNELS);
@@ -50,17 +51,17 @@ impl Fade {
         self.tail_at = 0;
     }
 
-    /// What follows starts in mid-sound: it comes up from silence.
+    /// Fades in the following audio from silence, because it starts in the middle of a song.
     pub fn up(&mut self) {
         self.up_at = 0;
     }
 
-    /// What follows starts at full level.
+    /// Starts the following audio at full level.
     pub fn at_once(&mut self) {
         self.up_at = self.frames;
     }
 
-    /// Brings up what is in `out`, if it is coming up, and adds what dies away.
+    /// Applies the fade-in to `out`, if one is running, and adds the tail that is fading out.
     pub fn apply(&mut self, out: &mut [f32]) {
         let frames = out.len() / CHANNELS;
         if self.up_at < self.frames {
@@ -99,7 +100,7 @@ mod tests {
     fn what_ends_while_it_comes_up_fades_from_there() {
         let mut fade = Fade::new(48_000);
         let mut heard = Vec::new();
-        // One after the other begins and ends, each within less time than a fade takes.
+        // Several sounds follow each other so quickly that their fades overlap.
         for frames in [240, 100, 3, 60, 400] {
             fade.out(|tail| tail.fill(0.5));
             fade.up();

@@ -10,17 +10,17 @@ use jam_proto::ids::TrackId;
 
 use super::{SampleSource, SongSource};
 
-/// Files by the song that they hold.
+/// The file of each track.
 #[derive(Debug, Default)]
 pub struct SongFiles(Mutex<BTreeMap<TrackId, PathBuf>>);
 
 impl SongFiles {
-    /// A file is here from now on.
+    /// Registers the file of a track.
     pub fn add(&self, track: TrackId, path: PathBuf) {
         self.files().insert(track, path);
     }
 
-    /// It is not here any more. Where it was.
+    /// Forgets the file of a track, and returns its path.
     pub fn remove(&self, track: &TrackId) -> Option<PathBuf> {
         self.files().remove(track)
     }

@@ -10,7 +10,7 @@ use jam_proto::time::SharedTime;
 /// The fade is linear, since both devices play the same signal and their amplitudes add up.
 const FADE_SECS: f32 = 0.05;
 
-/// When a player is audible. The fades begin at both ends.
+/// The interval in which a player is audible. A fade begins at each of its ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Window {
@@ -71,7 +71,7 @@ impl OpenFrames {
     }
 }
 
-/// The level that follows a window. If it learns of an edge late, the whole fade is late, so there is no click.
+/// The gain that follows a window. If the gate learns of an edge late, the whole fade is delayed, so there is no click.
 pub(super) struct Gate {
     /// `None` until the first sound, which needs no fade.
     level: Option<f32>,

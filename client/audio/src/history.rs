@@ -1,4 +1,4 @@
-//! What was rendered lately: what sounds now, and what may still be taken back.
+//! The recently rendered blocks: those that are sounding now, and those that can still be replaced.
 
 use std::collections::VecDeque;
 
@@ -9,32 +9,32 @@ use super::PlayerState;
 use super::due::{Due, Playhead};
 use super::ring::{Block, CHANNELS};
 
-/// One block that was rendered in one go.
+/// A rendered block, with the state from which it was rendered.
 #[derive(Clone, Copy)]
 pub struct RenderedBlock {
-    /// Its device frames and their sound.
+    /// The device frames and their samples.
     pub block: Block,
     /// The playhead at its first frame.
     pub playhead: Playhead,
-    /// Flicks on the room's time line for each device frame.
+    /// How far the playhead advances for each device frame, in flicks.
     pub step: f64,
     /// What was due.
     pub due: Due,
-    /// What became of it.
+    /// The player's state during this block.
     pub state: PlayerState,
-    /// The quality of what sounds.
+    /// The quality of the rendered audio.
     pub quality: Option<Quality>,
     /// Whether it is silent because a new clock epoch holds the song.
     pub is_interrupted: bool,
 }
 
 impl RenderedBlock {
-    /// The playhead at a device frame in it.
+    /// The playhead at one of the block's device frames.
     pub fn playhead_at(&self, frame: u64) -> Playhead {
         self.playhead.after((frame as i64 - self.block.start as i64) as f64 * self.step)
     }
 
-    /// Ends it at a device frame in it; what is left is a piece of its own.
+    /// Truncates the block at a device frame, and returns the rest as a block of its own.
     fn split_at(&mut self, frame: u64) -> Self {
         let before = (frame - self.block.start) as usize;
         let mut rest = Self { playhead: self.playhead_at(frame), ..*self };
@@ -45,12 +45,12 @@ impl RenderedBlock {
         rest
     }
 
-    /// Whether it is silent for want of a song.
+    /// Whether the block is silent because its song was not available.
     pub fn wants_song(&self) -> bool {
         self.due.sounding().is_some() && self.state != PlayerState::Playing
     }
 
-    /// The first of its device frames at which the room says something else now, if there is one.
+    /// The block's first device frame that no longer matches `room`, if there is one.
     pub fn misfit(&self, room: &Room) -> Option<u64> {
         let (due, until) = Due::at(room, self.playhead.time());
         if due != self.due {
@@ -62,7 +62,7 @@ impl RenderedBlock {
     }
 }
 
-/// Pieces in order, without overlap.
+/// Rendered blocks ("pieces") in order, without overlap.
 #[derive(Default)]
 pub struct History {
     pieces: VecDeque<RenderedBlock>,
@@ -74,7 +74,7 @@ impl History {
         self.pieces.push_back(piece);
     }
 
-    /// Forgets all.
+    /// Removes all pieces.
     pub fn clear(&mut self) {
         self.pieces.clear();
     }
@@ -103,7 +103,7 @@ impl History {
         }
     }
 
-    /// Takes back everything from `frame` on.
+    /// Removes and returns everything from `frame` on.
     pub fn take_back(&mut self, frame: u64) -> TakenBack {
         let after = self.pieces.partition_point(|piece| piece.block.end() <= frame);
         let mut pieces = self.pieces.split_off(after);
@@ -115,21 +115,21 @@ impl History {
         TakenBack { frame, pieces }
     }
 
-    /// What was taken back is what sounds after all, and not what came in its place.
+    /// Undoes [`Self::take_back`], and discards whatever was pushed since.
     pub fn restore(&mut self, mut taken: TakenBack) {
         self.take_back(taken.frame);
         self.pieces.append(&mut taken.pieces);
     }
 }
 
-/// Pieces that were to sound from a frame on.
+/// The pieces that were removed from the history, and the frame at which they begin.
 pub struct TakenBack {
     frame: u64,
     pieces: VecDeque<RenderedBlock>,
 }
 
 impl TakenBack {
-    /// Fills `out` with how it would have begun, and `beyond` it, and then with silence.
+    /// Fills `out` with the removed audio, followed by `beyond` and then by silence.
     pub fn sound(&self, out: &mut [f32], beyond: &[f32]) {
         out.fill(0.0);
         let samples = self.pieces.iter().flat_map(|piece| piece.block.sound()).chain(beyond);

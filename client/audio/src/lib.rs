@@ -1,20 +1,18 @@
-//! Playing: from a room, a clock and songs on disk to sound, at the right instant.
+//! Audio playout: turns a room, a clock and the songs on disk into sound at the right instant.
 //!
-//! A player ([`Player`]) renders ahead into a lock-free ring, in turns on a thread of its own, and a
-//! device takes from it: a real one through cpal, or the virtual one, which is a sound card in
-//! software. The device's callback copies, applies the volume and publishes when its frames sound;
-//! it never locks, allocates, logs or decodes.
+//! A [`Player`] renders ahead into a lock-free ring, periodically and on a thread of its own. A device reads from the ring:
+//! either a real one through cpal, or the virtual one, which is a sound card in software. The device's callback copies the
+//! frames, applies the volume and publishes a *stamp*, which says when they sound. It never locks, allocates, logs or decodes.
 //!
-//! Clocks, song files and turns come from the [`World`](jam_world::World). Threads and files of
-//! their own have only the recording and the trace, where they are asked for, and cpal.
+//! Clocks, song files and periodic scheduling come from the [`World`](jam_world::World). Only cpal, the optional recording and
+//! the optional trace use threads and files outside it.
 //!
-//! What is rendered comes from [`PlayerInputs`], which others keep up to date. They may stop doing
-//! that at any time: the player plays on from the room and the clock that it last saw, across
-//! songs, for as long as files are there.
+//! The player renders from [`PlayerInputs`], which its owner keeps up to date. Updates may stop at any time. The player then
+//! continues with the last room and clock that it saw, across songs, for as long as it has their files.
 //!
 //! ```text
 //!  room ──┐                      ┌─ stamps: frame n sounds at … ─┐
-//!  clock ─┼─▶ render ─▶ blocks ─▶│ link (lock-free) ─▶ device     │
+//!  clock ─┼─▶ render ─▶ blocks ─▶│ ring (lock-free) ─▶ device     │
 //!  songs ─┘     ▲                └────────────────────────────────┘
 //!               └── jam_proto::sync::playout: device clock, controller
 //! ```
@@ -79,131 +77,129 @@ pub use stream_clock::fresh_ns as stream_time_ns;
 pub use trims::{TRIM_MS_MAX, Trims};
 pub use virtual_device::{Sink, VIRTUAL_RATE};
 
-/// What a player plays from. The owner stores newer values as they come; the player only reads.
+/// The inputs of a player. The owner stores newer values as they arrive, and the player only reads them.
 #[derive(Clone)]
 pub struct PlayerInputs {
-    /// The room as folded so far.
+    /// The room, with all events applied that have arrived so far.
     pub room: Arc<ArcSwapOption<Room>>,
-    /// What is known of shared time.
+    /// The current estimate of shared time.
     pub clock: Arc<ArcSwapOption<ClockView>>,
     /// Songs on this machine.
     pub songs: Arc<dyn SongSource>,
 }
 
-/// What is known of shared time, and from whom.
+/// An estimate of shared time, and the leader that it comes from.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ClockView {
     /// From CLOCK_MONOTONIC_RAW nanoseconds to shared time. In one epoch it never steps.
     pub map: SharedMap,
     /// Bound on the map's error, ns.
     pub bound_ns: i64,
-    /// The leader whose time this is, and that the bound is about, for the trace.
+    /// The leader whose time this is, and to which the bound refers. It is used in the trace.
     pub leader: u64,
-    /// Its term, for the trace.
+    /// The leader's term, for the trace.
     pub term: u64,
-    /// The clock epoch. When it changes, shared time was not continued: the player realigns at
-    /// once.
+    /// The clock epoch. A new epoch means a discontinuity in shared time, so the player realigns at once.
     pub epoch: u64,
     /// [`clocks::slept_ns`] when this was published.
     pub slept_ns: i64,
-    /// How it is known.
+    /// The quality and age of the estimate.
     pub standing: ClockStanding,
 }
 
-/// How well shared time is known, and since when it is not heard any more.
+/// The quality and age of an estimate of shared time.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct ClockStanding {
-    /// When an exchange with a leader was last made, by the raw clock: ns.
+    /// The raw clock at the last exchange with a leader, ns.
     pub heard_raw_ns: i64,
-    /// One standard deviation, by the filter's own account: ns.
+    /// One standard deviation of the offset, as the filter estimates it, ns.
     pub sigma_ns: i64,
-    /// The smallest round trip to the leader lately. Half of it is what an unequal path may hide: ns.
+    /// The smallest recent round trip to the leader, ns. An asymmetric path can hide an error of up to half of it.
     pub rtt_ns: i64,
-    /// What is still to be let in of the last correction: ns.
+    /// The part of the last correction that has not been slewed in yet, ns.
     pub left_ns: i64,
 }
 
 impl ClockView {
-    /// Whether the machine has not slept since: raw time stands still in a sleep, and then this is wrong by as much.
+    /// Whether the view is still valid, which it is unless the machine has been suspended since. The raw clock stops during a
+    /// suspend, so the map would be wrong by its length.
     pub fn holds(&self, machine: &dyn Clock) -> bool {
         !clocks::differ(clocks::slept_ns(machine), self.slept_ns)
     }
 }
 
-/// Where songs are. All of it is called often: it must be quick.
+/// Provides the songs. All methods are called often, so they must be fast.
 pub trait SongSource: Send + Sync {
-    /// Opens a song; `None`: nothing is known of it here (yet). The error says why it can't be played.
+    /// Opens a song. Returns `None` if it is not known on this machine yet, and an error that gives the reason if it can't be
+    /// played.
     fn open(&self, entry: &Entry) -> Option<Result<Box<dyn SampleSource>, String>>;
-    /// Whether all of it from one frame to another is here, or to its end if that comes first.
+    /// Whether all frames from `from` to `to` are available, or those up to the song's end if that comes first.
     fn has(&self, track: &TrackId, from: u64, to: u64) -> bool;
-    /// Up to which frame it is here without a hole from `frame` on; `frame`: not at all.
+    /// The end of the available frames that follow `frame` without a gap. Returns `frame` if there are none.
     fn here_until(&self, track: &TrackId, frame: u64) -> u64;
 }
 
 /// A song as samples.
 pub trait SampleSource: Send {
-    /// Goes to a frame.
+    /// Seeks to a frame.
     fn seek(&mut self, frame: u64);
-    /// Fills `out` with the next frames, interleaved stereo, and says how many; fewer only at the
-    /// end.
+    /// Fills `out` with the next frames as interleaved stereo, and returns their number. Only the end of the song causes a short
+    /// read.
     fn read(&mut self, out: &mut [f32]) -> usize;
-    /// Why some of it is silence, if so.
+    /// The failure that caused a part of the song to be replaced by silence, if there was one.
     fn failure(&self) -> Option<&str>;
-    /// How many frames were silence so far because they are not here.
+    /// How many frames have been replaced by silence so far because they were not available.
     fn missing(&self) -> u64 {
         0
     }
-    /// What is read now: about so many thousand bits a second; 0: the original; `None`: that is not known.
+    /// The quality that is being read: an approximate bitrate in kbit/s, or 0 for the original. `None` if it is unknown.
     fn quality(&self) -> Option<Quality> {
         None
     }
 }
 
-/// How to play.
+/// The settings of a player.
 pub struct PlayerConfig {
-    /// Where to.
+    /// The output to play to.
     pub output: OutputSpec,
-    /// cpal's backend by name (`alsa`, `jack`, …); `None`: ALSA where there is one, else the
-    /// system's default.
+    /// The name of cpal's backend (`alsa`, `jack`, …). `None` selects ALSA where it exists, and otherwise the system's default.
     pub host: Option<String>,
-    /// 0.0 to 1.0.
+    /// The volume, from 0.0 to 1.0.
     pub volume: f32,
     /// Whether songs are brought to an even loudness.
     pub normalizes: bool,
-    /// By how much the device sounds later than it says, ns; negative: earlier. For Bluetooth and
-    /// the like. `None`: by what is known of it.
+    /// How much later the device sounds than it reports, ns, as with Bluetooth. It is negative if the device is early. `None`
+    /// uses the device's entry in `trims`.
     pub trim_ns: Option<i64>,
-    /// What is known of devices.
+    /// The saved latency corrections of devices.
     pub trims: Trims,
     /// Where to write the trace.
     pub trace: Option<PathBuf>,
-    /// Who else listens to the output, if that is a virtual device.
+    /// An additional consumer of the output, if that is a virtual device.
     pub sink: Option<Box<dyn Sink>>,
-    /// Whether the threads that play ask to go before others. Only where they are threads, not in a
-    /// simulation.
+    /// Whether the audio threads ask for a raised priority. This is only for real threads, not for a simulation.
     pub urgent: bool,
 }
 
-/// What a player does.
+/// The state of a player.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum PlayerState {
-    /// Not there yet: no room, no clock, no stamps from the device, or the first song is still on
-    /// its way.
+    /// The player is still waiting for the room, the clock, the device's stamps or the first song.
     #[default]
     Joining,
-    /// A song sounds.
+    /// A song is playing.
     Playing,
     /// The room is paused.
     Paused,
-    /// A song should sound, but it is not here, or not this part of it.
+    /// A song is due, but this part of it is not available.
     Starved,
-    /// The room plays, but its queue is dry.
+    /// The room is playing, but its queue has run out.
     Ended,
 }
 
 impl PlayerState {
-    /// As in the trace and in reports.
+    /// The state's name in the trace and in reports.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Joining => "joining",
@@ -215,56 +211,57 @@ impl PlayerState {
     }
 }
 
-/// How playing goes: what sounds at the output right now.
+/// What the output is playing right now, and playout statistics.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct PlayerStatus {
-    /// What the player does.
+    /// The player's state.
     pub state: PlayerState,
     /// The song, if one is current.
     pub entry: Option<EntryId>,
-    /// Which of its frames sounds.
+    /// The frame of the song that is sounding.
     pub frame: u64,
-    /// Its sample rate; 0: no song.
+    /// The song's sample rate, or 0 without a song.
     pub sample_rate: u32,
-    /// Its quality: about so many thousand bits a second; 0: the original; `None`: nothing sounds.
+    /// The song's quality: an approximate bitrate in kbit/s, or 0 for the original. `None` if nothing is playing.
     pub quality: Option<Quality>,
-    /// How much later it sounds than it is due by our clock, ns.
+    /// How late the output is against the schedule, by this listener's clock, ns.
     pub error_ns: i64,
-    /// By how much the device's frames are played faster than nominal, ppm.
+    /// The rate correction: how much faster than nominal the song is played, ppm.
     pub rate_ppm: f64,
-    /// By how much the device runs faster than the raw clock, by its own time stamps, ppm.
+    /// The device's drift: how much faster than the raw clock it runs, according to its stamps, ppm.
     pub device_ppm: f64,
-    /// How far its stamps lie off that line, as a rule: ns.
+    /// The typical deviation of the device's stamps from the line fitted to them, ns.
     pub stamp_sigma_ns: i64,
-    /// Its stamps come in steps of milliseconds: it is known to no better than a fraction of those when a frame sounds.
+    /// Whether the device's stamps move in steps of milliseconds. The time at which a frame sounds is then known only to a
+    /// fraction of a step.
     pub coarse_stamps: bool,
-    /// Playable sound ahead without a hole, across songs.
+    /// The playable audio ahead without a gap, across songs.
     pub buffer_ms: u32,
-    /// Frames of the output that sound was due for and none was there.
+    /// The output frames for which audio was due but missing.
     pub lost_frames: u64,
-    /// What was silent while a song was due, whatever the cause.
+    /// The silence while a song was due, whatever its cause.
     pub silence: Silence,
-    /// Times that the output ran out of sound that was due.
+    /// How often the output ran out of audio that was due.
     pub underruns: u64,
-    /// Times that the position was corrected by a jump.
+    /// How often the position was corrected by a jump.
     pub jumps: u64,
     /// How soon changes of the room can be heard.
     pub response: Response,
-    /// The device, for people.
+    /// The device's display name.
     pub device: String,
     /// Why there is no sound from the device, if so. The player keeps trying.
     pub trouble: Option<String>,
 }
 
-/// Why there is no player.
+/// Why a player could not start.
 #[derive(Debug, thiserror::Error)]
 pub enum AudioError {
     /// There is no such backend.
     #[error("there is no sound backend '{name}' here; available: {there}")]
     NoHost {
-        /// As asked for.
+        /// The requested name.
         name: String,
-        /// What there is.
+        /// The names of the available backends.
         there: String,
     },
     /// There is no sound card.
@@ -278,17 +275,17 @@ pub enum AudioError {
     /// The backend does not list its devices.
     #[error("the sound system does not answer: {0}; `--output virtual` plays without it")]
     Devices(#[source] cpal::Error),
-    /// The device does not start.
+    /// The device can't be opened or started.
     #[error(
         "{device} can't be opened: {source}; close other programs that use it, or choose another device from `jam outputs`"
     )]
     Open {
-        /// Its name.
+        /// The device's name.
         device: String,
-        /// Why.
+        /// The cause.
         source: cpal::Error,
     },
-    /// The device takes no format of ours.
+    /// The device supports none of the player's sample formats.
     #[error(
         "{0} supports neither floats nor 16-, 24- or 32-bit integers; choose another device from `jam outputs`"
     )]
@@ -296,15 +293,15 @@ pub enum AudioError {
     /// A recording or trace can't be written.
     #[error("can't write {}: {source}", path.display())]
     File {
-        /// Where.
+        /// The file's path.
         path: PathBuf,
-        /// Why.
+        /// The cause.
         source: io::Error,
     },
-    /// The system gives no thread.
+    /// A thread could not be started.
     #[error("can't start a thread: {0}")]
     Thread(#[source] io::Error),
-    /// A bug.
+    /// The player panicked during startup, which is a bug.
     #[error("the player crashed during startup; report this as a bug")]
     Broke,
 }

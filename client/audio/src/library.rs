@@ -1,4 +1,4 @@
-//! The songs that are open: what decodes them, kept for the next time.
+//! A small cache of open songs, which keeps their decoders for reuse.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use super::due::Song;
 use super::ring::CHANNELS;
 use super::{SampleSource, SongSource};
 
-/// What plays where nothing is to be heard.
+/// Stands in for a decoder when the output is not audible.
 struct SilentSource;
 
 impl SampleSource for SilentSource {
@@ -35,34 +35,34 @@ pub struct Library {
 
 /// The current song, the next, and the one before.
 const OPEN_MAX: usize = 3;
-/// So much of a song has to be here for it to be played: 50 ms, which is more than is rendered in one go, and than a fade takes.
+/// A song is played only if 1/20 s of it is available. These 50 ms are longer than a rendered block, and longer than a fade.
 const MOMENTS_PER_SECOND: u32 = 20;
-/// After a song could not be opened.
+/// The wait before another attempt to open a song.
 const RETRY_NS: i64 = 1_000_000_000;
 
 impl Library {
-    /// Of the songs on this machine. If nothing is audible, nothing is decoded.
+    /// Creates a cache over `songs`. If the output is not `audible`, nothing is decoded.
     pub fn new(songs: Arc<dyn SongSource>, audible: bool, normalizes: bool) -> Self {
         Self { songs, audible, normalizes, open: Vec::new(), not_before: Vec::new() }
     }
 
-    /// What a song's samples are multiplied with, to be as loud as others.
+    /// The factor that normalizes a song's loudness, or 1 if normalization is off.
     pub fn gain(&self, entry: &Entry) -> f32 {
         if self.normalizes { entry.gain.factor() } else { 1.0 }
     }
 
-    /// Whether anything is to be heard.
+    /// Whether the output is audible.
     pub fn audible(&self) -> bool {
         self.audible
     }
 
-    /// Whether a song can be played from a frame on: it is here for a moment at least, by what is known.
+    /// Whether a song can be played from `frame` on: at least 50 ms are available, and it has not just failed to open.
     pub fn has(&self, song: &Song, frame: u64, now_ns: i64) -> bool {
         let moment = u64::from(song.rate / MOMENTS_PER_SECOND);
         self.may_open(&song.track, now_ns) && self.songs.has(&song.track, frame, frame + moment)
     }
 
-    /// Up to which frame a song can be played from one on.
+    /// The frame up to which a song can be played without a gap, starting at `frame`.
     pub fn here_until(&self, song: &Song, frame: u64, now_ns: i64) -> u64 {
         match self.may_open(&song.track, now_ns) {
             true => self.songs.here_until(&song.track, frame).min(song.frames),
@@ -74,7 +74,7 @@ impl Library {
         !self.not_before.iter().any(|(refused, again_at)| refused == track && *again_at > now_ns)
     }
 
-    /// The song, at any position. It is the caller's until it is given back.
+    /// Returns the song's decoder, at an arbitrary position. The caller owns it until [`Self::give_back`].
     pub fn take(&mut self, entry: &Entry, now_ns: i64) -> Option<Box<dyn SampleSource>> {
         match self.open.iter().position(|(id, _)| *id == entry.id) {
             Some(index) => Some(self.open.remove(index).1),
@@ -82,15 +82,15 @@ impl Library {
         }
     }
 
-    /// The song can't be played now; it is tried again after a while.
+    /// Notes that the song failed to open, so that it is retried only after `RETRY_NS`.
     fn refuse(&mut self, track: TrackId, now_ns: i64) {
         self.not_before.push((track, now_ns + RETRY_NS));
     }
 
-    /// Takes a song back, for the next time.
+    /// Returns a decoder to the cache.
     pub fn give_back(&mut self, id: EntryId, sound: Box<dyn SampleSource>) {
         if let Some(failure) = sound.failure() {
-            // It is opened anew: the file may have been replaced.
+            // Drop the decoder so that the song is reopened: the file may have been replaced.
             tracing::warn!("a part of entry {id} is silence: {failure}");
             return;
         }

@@ -12,25 +12,25 @@ use super::library::Library;
 use super::resample::Resampler;
 use super::spliced_source::{Part, SplicedSource};
 
-/// Plays what is due.
+/// Renders the song that is due.
 pub struct Mixer {
     /// The songs on this machine.
     pub library: Library,
     rate: u32,
     fade: Fade,
     source: Option<SplicedSource>,
-    /// A song of another rate that follows without a seam.
+    /// The next song, if it follows gaplessly at another sample rate.
     next: Option<Part>,
-    /// When the song that the source plays ends by itself.
+    /// When the source's current song reaches its end.
     ends: SharedTime,
     spare: Vec<Resampler>,
 }
 
-/// Resamplers kept for the next song of their rate.
+/// How many resamplers are kept for later songs of the same rate.
 const SPARE_MAX: usize = 2;
 
 impl Mixer {
-    /// For a device of `rate` frames a second.
+    /// Creates a mixer for a device with this sample rate.
     pub fn new(library: Library, rate: u32) -> Self {
         Self {
             library,
@@ -43,7 +43,7 @@ impl Mixer {
         }
     }
 
-    /// The device is another one.
+    /// Resets the mixer for a new device.
     pub fn set_rate(&mut self, rate: u32) {
         self.stop();
         self.spare.clear();
@@ -77,7 +77,7 @@ impl Mixer {
                 return true;
             }
             if follows && source.next_entry() == Some(song.entry) {
-                // The one that ended won't be needed soon.
+                // The song that ended won't be needed soon.
                 drop(source.promote());
                 self.ends = ends;
                 return true;
@@ -86,11 +86,11 @@ impl Mixer {
         let seamless = follows && self.source.is_some();
         let resampler = self.resampler(song.rate);
         let foreseen = self.next.take_if(|next| seamless && next.entry == song.entry);
-        // What comes before its beginning is only known of the song that was foreseen.
+        // A lead-in exists only for the song that the source had looked ahead into.
         let source = self.source.as_ref().filter(|_| foreseen.is_some());
         let lead_in = source.and_then(|source| source.lead_in(&resampler));
         match lead_in {
-            // It has sounded across the seam already.
+            // The old source has already played across the seam, so it needs no fade.
             Some(_) => self.end_source(),
             None => self.fade_out(),
         }
@@ -107,7 +107,7 @@ impl Mixer {
         self.source =
             Some(SplicedSource::begin(resampler, part, at, step, lead_in.unwrap_or_default()));
         self.ends = ends;
-        // A song's own beginning is not softened.
+        // The start of a song is not faded in.
         if seamless || at < 1.0 {
             self.fade.at_once();
         } else {
@@ -116,8 +116,8 @@ impl Mixer {
         true
     }
 
-    /// Renders what is due at the playhead, at `step` flicks for each device frame, or silence,
-    /// and the fades. Returns whether all was here that the source was to play.
+    /// Renders what is due at the playhead, at `step` flicks for each device frame, or else silence, and applies the fades.
+    /// Returns whether all frames that the source needed were available.
     pub fn render(&mut self, out: &mut [f32], due: &Due, playhead: Playhead, step: f64) -> bool {
         let mut is_whole = true;
         match (&mut self.source, due.sounding()) {
@@ -137,7 +137,7 @@ impl Mixer {
         self.source.as_ref().and_then(SplicedSource::quality)
     }
 
-    /// The source ends; what it would have gone on with fades out.
+    /// Ends the source, and fades out the audio with which it would have continued.
     pub fn fade_out(&mut self) {
         if let Some(source) = &mut self.source {
             let step = f64::from(source.rate()) / f64::from(self.rate);
@@ -146,7 +146,7 @@ impl Mixer {
         self.end_source();
     }
 
-    /// How it goes on if nothing changes, for as long as a fade takes. The source can't be used after that.
+    /// Returns how the audio would continue, for the length of a fade. The source can't be used afterwards.
     pub fn go_on(&mut self) -> Vec<f32> {
         let mut sound = vec![0.0; self.fade.samples()];
         if let Some(source) = &mut self.source {
@@ -157,21 +157,21 @@ impl Mixer {
         sound
     }
 
-    /// The source ends; what sounded instead of it fades out: `tail` fills in how that went on.
+    /// Ends the source, and fades out the audio that is being replaced. `tail` supplies that audio.
     pub fn replace(&mut self, tail: impl FnOnce(&mut [f32])) {
         self.end_source();
-        // What fades just now does so where the source was, and what sounded has its own fades in it.
+        // The running fades belong to the source's position, and the replaced audio already contains its own fades.
         self.fade.clear();
         self.fade.out(tail);
     }
 
-    /// Silence at once.
+    /// Stops at once, without a fade.
     pub fn stop(&mut self) {
         self.end_source();
         self.fade.clear();
     }
 
-    /// Opens what is current and what one key may bring, since that may take a while: the songs behind and before it.
+    /// Opens the current song and those that one key press can bring, the next and the previous, because opening may be slow.
     pub fn prepare(&mut self, room: &Room, playhead: Playhead, now_ns: i64) {
         let current = room.at(playhead.time()).entry;
         let following = room.next_after(playhead.time(), 1).into_iter().map(|(_, entry)| entry);
@@ -192,7 +192,7 @@ impl Mixer {
         is_next || source.is_some_and(is_on)
     }
 
-    /// Puts what follows by itself onto the source's input, or its beginning, if its rate is another one.
+    /// Appends the next song to the source's input. If its sample rate differs, the source gets only its first frames.
     fn splice(&mut self, room: &Room, now_ns: i64) {
         let Some(source) = self.source.as_mut().filter(|source| source.wants_next()) else {
             return;

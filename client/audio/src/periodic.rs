@@ -1,4 +1,4 @@
-//! What plays does so in turns, on a thread of its own.
+//! Runs the player and the virtual device periodically, each on a thread of its own.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -7,8 +7,8 @@ use jam_world::{Pacer, World};
 
 use super::{AudioError, priority};
 
-/// Takes turns, each of which says how long to wait until the next, until the pacer is dropped. If one panics, it was
-/// the last, and `broke` is called. If it is `urgent`, its thread asks to go before others.
+/// Calls `turn` repeatedly until the pacer is dropped. Each call returns how long to wait before the next one. If it panics, the
+/// loop ends and `broke` is called. If `urgent` is set, the thread asks for a raised priority.
 pub fn begin(
     world: &World,
     name: &str,

@@ -20,7 +20,7 @@ const DECAY: f64 = 1.0 - 1.0 / 256.0;
 /// How much earlier than by the promptest recent callback a frame may sound: room for drift and wakeup latency.
 const EARLIER_NS_MAX: i64 = 200_000;
 
-/// What is known at the start of a callback.
+/// The clock readings and the device's report at the start of a callback.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Callback {
     /// CLOCK_MONOTONIC_RAW now.
@@ -134,7 +134,7 @@ mod tests {
         let speed = 1.0 + card.ppm * 1e-6;
         let mut worst: f64 = 0.0;
         for period in 2..2800 {
-            // By the card's clock.
+            // These times are on the card's clock.
             let sounds = period as f64 * PERIOD_NS;
             let wakeup = random.random_range(0.0..if period % 40 == 0 { 8e6 } else { 1.3e6 });
             let now = ((sounds - PERIOD_NS) / step).ceil() * step + wakeup;

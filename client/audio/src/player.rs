@@ -1,4 +1,4 @@
-//! The player: in turns, keeps the renderer ahead of the device, and tells what sounds.
+//! The player, which periodically renders ahead of the device and publishes what is sounding.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -27,31 +27,31 @@ pub struct Player {
 }
 
 struct Shared {
-    /// f32 bits.
+    /// The bits of an `f32`.
     volume: AtomicU32,
     muted: AtomicBool,
     window: Mutex<Window>,
-    /// For all devices, if it was set.
+    /// The trim that overrides the saved ones for all devices, if it is set.
     trim_ns: Mutex<Option<i64>>,
-    /// Stamps of the changes of the room that the player was told of since its last turn.
+    /// The timestamps of the room's changes that were announced to the player since its last turn.
     changes: Mutex<Vec<SharedTime>>,
     status: Mutex<PlayerStatus>,
 }
 
-/// A turn costs as much as decoding for a tenth of it does, so they are few: well within what is
-/// rendered ahead, and within what the trace may be late by.
+/// The time between two turns of the player's loop. A turn costs as much as decoding a tenth of this time, so turns are rare. The
+/// interval is still well within what is rendered ahead, and within the delay that the trace allows.
 const TURN_EVERY: Duration = Duration::from_millis(80);
-/// While sound is waited for.
+/// The time between two turns while the player is joining or starved.
 const EAGER_TURN_EVERY: Duration = Duration::from_millis(10);
-/// From a change of the room to the rest of what is rendered ahead, of which a tenth of a second is there by then.
+/// After a change of the room, a tenth of a second is rendered at once, and the rest after this delay.
 const REST_AFTER: Duration = Duration::from_millis(20);
-/// The contract says 100 ms; this leaves a busy machine some.
+/// The trace promises a line every 100 ms. This interval leaves a margin for a busy machine.
 const TRACE_EVERY_NS: i64 = 70_000_000;
 const LATE_NS: i64 = 95_000_000;
-/// What the renderer remembers of what sounded.
+/// How far back the renderer can report what sounded.
 const REMEMBERED_NS: i64 = 500_000_000;
 const CLOCKS_EVERY_NS: i64 = 50_000_000;
-/// A device that has not asked for sound for so long hangs.
+/// A device that has not asked for audio for this long counts as hung.
 const HANGS_AFTER_NS: i64 = 2_000_000_000;
 const STOOD_STILL_NS: i64 = 500_000_000;
 const REOPEN_EVERY_NS: i64 = 1_000_000_000;
@@ -73,7 +73,7 @@ impl Player {
         });
         let urgent = config.urgent;
         let start = || Playing::start(world.clone(), config, inputs, shared.clone());
-        // A sound system may break in many ways, and not all of them are errors.
+        // A sound system can fail in many ways, and some of them are panics.
         let started = catch_unwind(AssertUnwindSafe(start));
         let mut playing = started.unwrap_or(Err(AudioError::Broke))?;
         let told = shared.clone();
@@ -93,18 +93,18 @@ impl Player {
         self.wake();
     }
 
-    /// Silences this listener, or ends that.
+    /// Mutes or unmutes this listener.
     pub fn set_muted(&self, muted: bool) {
         self.shared.muted.store(muted, Ordering::Relaxed);
         self.wake();
     }
 
-    /// When it is audible.
+    /// The interval in which the player is audible.
     pub fn window(&self) -> Window {
         *self.shared.window()
     }
 
-    /// Sets when it is audible.
+    /// Sets the interval in which the player is audible.
     pub fn set_window(&self, window: Window) {
         let before = std::mem::replace(&mut *self.shared.window(), window);
         if before != window {
@@ -117,29 +117,30 @@ impl Player {
         self.shared.gain() == 0.0
     }
 
-    /// By how much the device sounds later than it says from now on, ns, whatever was known of it.
+    /// Sets how much later the device sounds than it reports, ns. This overrides its saved trim.
     pub fn set_trim(&self, trim_ns: i64) {
         *self.shared.trim_ns.lock().unwrap_or_else(PoisonError::into_inner) = Some(trim_ns);
         self.wake();
     }
 
-    /// Has the player look at its inputs now, not at its next turn: they are new.
+    /// Makes the player read its inputs now instead of at its next turn. Call this after they have changed.
     pub fn wake(&self) {
         self.turns.wake();
     }
 
-    /// As [`Player::wake`], after an event of this stamp changed the room: the player notes how soon that can be heard.
+    /// Like [`Player::wake`], after an event with this timestamp changed the room. The player also measures how soon the change
+    /// can be heard.
     pub fn changed(&self, stamp: SharedTime) {
         self.shared.changes().push(stamp);
         self.wake();
     }
 
-    /// What sounds now.
+    /// Returns what is sounding now.
     pub fn status(&self) -> PlayerStatus {
         self.shared.status().clone()
     }
 
-    /// Stops, and waits for what is still to be written.
+    /// Stops the player, and waits for pending writes to files.
     pub fn stop(self) {
         drop(self);
     }
@@ -147,7 +148,7 @@ impl Player {
 
 impl Shared {
     fn status(&self) -> std::sync::MutexGuard<'_, PlayerStatus> {
-        // It is replaced as a whole: a panic elsewhere leaves it whole.
+        // The status is replaced as a whole, so a panic elsewhere leaves it consistent.
         self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -170,7 +171,7 @@ impl Shared {
 
     fn gain(&self) -> f32 {
         let volume = f32::from_bits(self.volume.load(Ordering::Relaxed));
-        // Loudness is heard about as the cube of a slider's way.
+        // A cubic curve makes the slider's position roughly match the perceived loudness.
         if self.muted.load(Ordering::Relaxed) { 0.0 } else { volume.powi(3) }
     }
 }
@@ -228,7 +229,7 @@ impl Playing {
         })
     }
 
-    /// Renders what fits, and tells what sounds; how long that lasts.
+    /// Renders ahead and publishes the status. Returns how long to wait before the next turn.
     fn turn(&mut self) -> Duration {
         let now = self.world.clock.mono_ns();
         if now - self.clocks_read_ns >= CLOCKS_EVERY_NS {
@@ -237,7 +238,7 @@ impl Playing {
             self.clocks_read_ns = now;
         }
         if now - self.turned_ns > STOOD_STILL_NS {
-            // It was us who hung: the device gets its time anew.
+            // This thread was stalled, not the device, so restart the device's timeout.
             self.stamped_ns = now;
         }
         self.turned_ns = now;
@@ -246,13 +247,13 @@ impl Playing {
         if let Some(device) = &self.device {
             self.renderer.set_trim(self.shared.trim_ns(&self.config.trims, &device.id));
         }
-        // Taken first: the room has them already.
+        // Take the changes before loading the room, so that the room contains them all.
         let changes = std::mem::take(&mut *self.shared.changes());
         let room = self.inputs.room.load_full();
         let view = self.inputs.clock.load_full();
         // Read after the room, so a player that starts silent renders nothing audible.
         self.renderer.window = *self.shared.window();
-        // After a sleep, silence until the time is known again is better than the wrong place.
+        // After a suspend, silence is better than a wrong position until the time is known again.
         let view = view.filter(|view| view.holds(self.world.clock.as_ref()));
         let has_more = self.renderer.advance(room, view, now, self.clocks.other(now));
         self.measure(changes, now);
@@ -264,7 +265,7 @@ impl Playing {
         }
     }
 
-    /// Notes how soon what has just changed can be heard.
+    /// Measures how soon the latest changes can be heard.
     fn measure(&mut self, changes: Vec<SharedTime>, now: i64) {
         let Some(view) = &self.renderer.view else { return };
         let reach = self.renderer.reach();
@@ -274,7 +275,7 @@ impl Playing {
         }
     }
 
-    /// Takes the device's stamps, and opens it anew if it is gone.
+    /// Reads the device's stamps, and reopens the device if it is gone.
     fn mind_device(&mut self, now: i64) {
         let Some(device) = &self.device else {
             if now - self.opened_ns >= REOPEN_EVERY_NS {
@@ -310,10 +311,10 @@ impl Playing {
         }
     }
 
-    /// Publishes what sounds now, and traces it if it is time or has changed.
+    /// Publishes and traces what is sounding now, if that has changed or a report is due.
     fn tell(&mut self) {
         let now = self.world.clock.mono_ns();
-        // A change is told of with its own instant.
+        // Each change is reported with the instant at which it sounded.
         for then in self.renderer.changes(self.traced_ns, now, &self.clocks) {
             self.tell_belatedly(then);
             let report = self.renderer.report(then, &self.clocks);
@@ -328,7 +329,7 @@ impl Playing {
         }
     }
 
-    /// On a machine that stood still, what sounded meanwhile is told now.
+    /// Catches up on the reports that were missed while the machine was stalled.
     fn tell_belatedly(&mut self, until: i64) {
         while (LATE_NS..REMEMBERED_NS).contains(&(until - self.traced_ns)) {
             let then = self.traced_ns + TRACE_EVERY_NS;

@@ -1,15 +1,14 @@
-//! Asking for a machine's attention in time, however busy it is.
+//! Raises the priority of audio threads, so that they run on time on a busy machine.
 //!
-//! A nice value alone does not do on Linux desktops and servers that group threads by session
-//! (`sched_autogroup`): it counts within the group only, and a build in another terminal then keeps a
-//! player waiting for more than a second. Real-time threads are not in any group.
+//! A nice value is not enough on Linux desktops and servers that group threads by session (`sched_autogroup`). It counts only
+//! within the group, so a build in another terminal can keep a player waiting for more than a second. Real-time threads are not
+//! in any group.
 
-/// Raises the priority of the calling thread as far as the system allows: the lowest of the
-/// real-time ones, since all that is needed is to go before what is not. A few system calls and no
-/// more, so that a device's own thread may do it in its first callback.
+/// Raises the priority of the calling thread as far as the system allows, up to the lowest real-time priority, which is enough to
+/// run before ordinary threads. It makes only a few system calls, so a device's thread may call it in its first callback.
 ///
 /// # Errors
-/// If neither is allowed, which is usual for people who are not in a group for sound.
+/// If neither real-time priority nor a lower nice value is allowed, which is usual for users outside an audio group.
 pub fn raise() -> rustix::io::Result<()> {
     jam_world::system::raise_thread_priority()
 }
@@ -24,7 +23,7 @@ pub(super) fn run_raised<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     done.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-/// As [`raise`]; says so where the system does not allow it.
+/// Calls [`raise`], and logs it if the system refuses.
 pub fn raise_or_tell() {
     if let Err(error) = raise() {
         tracing::debug!("could not raise the audio thread's priority: {error}");

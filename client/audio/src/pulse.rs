@@ -47,7 +47,7 @@ fn plugin_settings(output: &cpal::Device) -> Option<BTreeMap<String, String>> {
     (settings.get("type")? == "pulse").then_some(settings)
 }
 
-/// The process name of the local server, by the pid file beside its socket. cpal does not tell it.
+/// The process name of the local server, found through the pid file beside its socket. cpal does not report it.
 fn server_name() -> Option<String> {
     let socket = match env::var("PULSE_SERVER") {
         Ok(server) => PathBuf::from(server.strip_prefix("unix:")?),
@@ -69,7 +69,7 @@ pub(super) fn sink_behind(output: &cpal::Device) -> Result<Option<cpal::Device>,
     let id = cpal::ALL_HOSTS.iter().copied().find(|id| is_host(*id));
     let Some(Ok(host)) = id.map(host) else { return Ok(None) };
     match named.or_else(|| env::var("PULSE_SINK").ok()) {
-        // The plugin gets what is not a sink's name, such as an index.
+        // Anything that is not a sink's name, such as an index, is left to the plugin.
         Some(name) => {
             let mut sinks = host.output_devices().map_err(AudioError::Devices)?;
             Ok(sinks.find(|sink| sink.id().is_ok_and(|id| id.id() == name)))
@@ -89,7 +89,7 @@ pub(super) struct OutlierFilter {
     played_ns: i64,
 }
 
-/// 1.4 s: outlasts a burst of load, and a real shift is still followed soon.
+/// The window is 1.4 s long. That outlasts a burst of load, and a real shift is still followed soon.
 const WINDOW: usize = 32;
 /// The times of these first callbacks are far too early, and stay out of the window.
 const FILLING_CALLBACKS: usize = 3;
@@ -104,7 +104,7 @@ impl OutlierFilter {
         self.callbacks = self.callbacks.saturating_add(1);
         let count = self.callbacks.saturating_sub(FILLING_CALLBACKS).clamp(1, WINDOW);
         let mut recent = self.origins_ns;
-        // The second lowest from three times on, so that one early time never decides.
+        // With three or more samples, skip at least the lowest, so that one early time never decides.
         let rank = (count / 8).max(usize::from(count >= 3));
         *recent[..count].select_nth_unstable(rank).1 + played_ns
     }
@@ -119,7 +119,7 @@ pub(super) struct SlewLimiter {
     callbacks: usize,
 }
 
-/// Above a card's drift, and slow enough for the device clock to follow.
+/// This is above a card's drift, and slow enough for the device clock to follow.
 const SLEW_PPM_MAX: i64 = 300;
 /// A larger shift is audible between two listeners, and is followed at once.
 const SLEWED_NS_MAX: i64 = 10_000_000;

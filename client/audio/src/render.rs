@@ -1,15 +1,12 @@
-//! From the room and the clock to device frames: the heart of the player, without threads or
-//! devices.
+//! Renders device frames from the room and the clock. This is the core of the player, and has no threads or devices.
 //!
-//! The renderer keeps a *playhead*: a place on the room's time line (shared time) for the device
-//! frame that it renders next. What sounds is what the room says at the playhead, so every change
-//! comes at its exact frame. Each device frame moves the playhead by one *step*, which the
-//! controller steers so that the playhead meets the shared time at which the frame sounds. Clock
-//! corrections therefore only bend the step; only the room (or a hole, or a jump) makes the sound
-//! discontinuous.
+//! The renderer keeps a *playhead*: the position on the room's timeline (shared time) of the next device frame to render. It
+//! renders what the room schedules at the playhead, so every change happens at its exact frame. Each device frame advances the
+//! playhead by one *step*, which the controller steers so that the playhead meets the shared time at which the frame sounds.
+//! Clock corrections therefore only adjust the step. Only the room, a gap or a jump makes the audio discontinuous.
 //!
-//! Sound is rendered [`LEAD_MS`] ahead of the device. When the room changes in what was already
-//! rendered, that part is taken back and rendered anew ([`revise`]).
+//! Audio is rendered [`LEAD_MS`] ahead of the device. When a change of the room affects audio that was already rendered, that
+//! part is discarded and rendered again ([`revise`]).
 
 mod piece;
 mod revise;
@@ -29,25 +26,24 @@ use super::ring::{RingWriter, Stamp};
 use super::silence::{Silence, SilenceMeter};
 use super::{ClockView, PlayerState};
 
-/// How far ahead of the device sound is rendered: but for a turn of the player, it is what a busy
-/// machine may keep that waiting.
+/// How far ahead of the device audio is rendered. Less one turn of the player, this is the longest stall that causes no underrun.
 const LEAD_MS: u64 = 320;
-/// Rendering goes on this much after what the device may be fetching just now.
+/// The safety margin between the frames that the device may be fetching now and the first frame to render.
 const GUARD_MS: u64 = 3;
-/// Pieces are remembered until they have surely sounded.
+/// Rendered blocks are kept for this long, by when they have surely sounded.
 const REMEMBER_MS: u64 = 600;
-/// Stamps without anything missing after which a hole is over.
+/// An underrun is over after this many stamps without a missing frame.
 const WHOLE_AFTER: u32 = 3;
-/// How often songs that are near are opened.
+/// How often the current, next and previous songs are opened ahead of time.
 const PREPARE_EVERY_NS: i64 = 200_000_000;
 
-/// What the renderer works from. Owned by the player thread.
+/// The renderer's state, which the player thread owns.
 pub struct Renderer {
     pub(super) rate: u32,
     pub(super) clock: DeviceClock,
     pub(super) room: Option<Arc<Room>>,
     pub(super) view: Option<Arc<ClockView>>,
-    /// Shared time as it was known last.
+    /// The last known map to shared time. It is kept while `view` is `None`.
     pub(super) known_map: Option<SharedMap>,
     pub(super) history: History,
     pub(super) mixer: Mixer,
@@ -60,31 +56,30 @@ pub struct Renderer {
     /// The next device frame to render.
     written: u64,
     playhead: Playhead,
-    /// Whether the playhead goes on from the last piece; else it is set to when the next frame
-    /// sounds.
+    /// Whether the playhead continues from the last block. Otherwise it is set to the time at which the next frame sounds.
     aligned: bool,
     last_dt_s: f64,
     last_ppm: f64,
     /// The first frame that the device has not asked for yet, and how many it asks for at a time.
     device_next: u64,
     period: u64,
-    /// The frame that sounds now; the device may not have said yet that it took it.
+    /// The frame that is sounding now. The device may not have reported yet that it took it.
     sounding: u64,
-    /// Whether rendering goes on from `written`.
+    /// Whether rendering continues from `written`.
     started: bool,
-    /// The first frame since the start that was rendered.
+    /// The first frame that was rendered since rendering last started.
     first: u64,
     room_changed: bool,
     new_epoch: bool,
-    /// A new epoch has set time back to before the song began, which is at this instant.
+    /// When the song begins, if a new epoch has set the time back to before that.
     resumes_at: Option<SharedTime>,
     xruns: u64,
     moves: u64,
     missing: u64,
-    /// Missing frames of devices that were there before.
+    /// The missing frames of earlier devices.
     missing_before: u64,
     pub(super) silence: SilenceMeter,
-    /// Stamps since the last hole.
+    /// The number of stamps since the last underrun.
     since_hole: u32,
     /// Whether a song ever sounded.
     sounded: bool,
@@ -92,7 +87,7 @@ pub struct Renderer {
 }
 
 impl Renderer {
-    /// For a device behind `line` that runs at `rate` and whose first `settle` stamps are wrong.
+    /// Creates a renderer for the device behind `line`, which runs at `rate` and whose first `settle` stamps are wrong.
     pub fn new(line: RingWriter, rate: u32, settle: u32, library: Library, trim_ns: i64) -> Self {
         Self {
             rate,
@@ -132,7 +127,7 @@ impl Renderer {
         }
     }
 
-    /// The device is another one now: everything about it begins anew.
+    /// Switches to a new device, and resets all state that belongs to the old one.
     pub fn attach(&mut self, line: RingWriter, rate: u32, settle: u32) {
         if self.history.last().is_some_and(|piece| piece.state == PlayerState::Playing) {
             self.underruns += 1;
@@ -154,18 +149,18 @@ impl Renderer {
         self.line.stamp()
     }
 
-    /// The volume, at once.
+    /// Sets the volume. This also affects audio that is already rendered.
     pub fn set_gain(&self, gain: f32) {
         self.line.set_gain(gain);
     }
 
-    /// By how much the device sounds later than it says. If that is new, what is due is played at once.
+    /// Sets how much later the device sounds than it reports. A new value realigns the playhead at once.
     pub fn set_trim(&mut self, trim_ns: i64) {
         self.new_epoch |= self.trim_ns != trim_ns;
         self.trim_ns = trim_ns;
     }
 
-    /// Takes a stamp, whose instant is `raw_ns` by the raw clock.
+    /// Processes a stamp, whose time on the raw clock is `raw_ns`.
     pub fn observe(&mut self, stamp: Stamp, raw_ns: i64) {
         self.meter_silence(stamp, raw_ns);
         let missing = self.line.missing();
@@ -188,9 +183,8 @@ impl Renderer {
         }
     }
 
-    /// Renders as far ahead as it should be, from what is known now: without a `view`, nothing.
-    /// `now_ns` and `raw_ns` are CLOCK_MONOTONIC and the raw clock. Returns whether there is more to render soon: after
-    /// a change, only the beginning was.
+    /// Renders up to `LEAD_MS` ahead of the device, or nothing without a `view`. `now_ns` and `raw_ns` are CLOCK_MONOTONIC and
+    /// the raw clock. Returns whether it should be called again soon, because after a change it renders only the beginning.
     pub fn advance(
         &mut self,
         room: Option<Arc<Room>>,
@@ -203,7 +197,7 @@ impl Renderer {
         self.new_epoch |=
             matches!((&self.view, &view), (Some(old), Some(new)) if old.epoch != new.epoch);
         if view.is_none() && self.view.is_some() {
-            // Nobody knows what is due now: silence is better than the wrong place.
+            // Shared time is unknown, and silence is better than a wrong position.
             self.stop();
         }
         self.room = room.or(self.room.take());
@@ -232,13 +226,13 @@ impl Renderer {
         has_more
     }
 
-    /// From when on a change that comes now can be heard, if anything can: shared time.
+    /// The earliest shared time at which a change that arrives now can be heard. `None` while nothing is rendered.
     pub fn reach(&self) -> Option<SharedTime> {
         let view = self.view.as_ref().filter(|_| self.started)?;
         Some(self.shared_at(view, self.reachable()))
     }
 
-    /// When a device frame sounds: shared time.
+    /// The shared time at which a device frame sounds.
     pub(super) fn shared_at(&self, view: &ClockView, frame: u64) -> SharedTime {
         view.map.at(self.clock.raw_at(frame) + self.trim_ns)
     }
@@ -252,7 +246,7 @@ impl Renderer {
         self.sounding.saturating_add_signed((ahead as f64 / self.nominal_step()) as i64)
     }
 
-    /// Flicks that a frame of the device nominally lasts.
+    /// The nominal length of a device frame in flicks.
     pub(super) fn nominal_step(&self) -> f64 {
         FLICKS_PER_SECOND as f64 / f64::from(self.rate)
     }
@@ -262,7 +256,7 @@ impl Renderer {
         self.sounded
     }
 
-    /// Frames that sound was due for and none was there.
+    /// The number of frames for which audio was due but missing.
     pub(super) fn lost_frames(&self) -> u64 {
         self.missing_before + self.missing
     }
@@ -276,7 +270,7 @@ impl Renderer {
         self.device_next.max(self.sounding)
     }
 
-    /// The first frame that it can't have taken before we are done.
+    /// The first frame that the device can't have taken by the time that rendering is done.
     fn reachable(&self) -> u64 {
         self.taken() + self.period + self.frames_in(GUARD_MS)
     }
@@ -286,7 +280,7 @@ impl Renderer {
             self.since_hole = self.since_hole.saturating_add(1);
             return;
         }
-        // What is missing in a row of callbacks is one underrun.
+        // Missing frames in consecutive callbacks count as one underrun.
         self.underruns += u64::from(self.since_hole >= WHOLE_AFTER);
         self.since_hole = 0;
     }
@@ -296,7 +290,7 @@ impl Renderer {
         self.silence.silence()
     }
 
-    /// Takes a stamp, before anything else does.
+    /// Passes a stamp to the silence meter. This must come before any other use of the stamp.
     fn meter_silence(&mut self, stamp: Stamp, raw_ns: i64) {
         let is_due = |raw_ns: i64| match (&self.room, &self.known_map) {
             (Some(room), Some(map)) => {
@@ -307,8 +301,7 @@ impl Renderer {
         self.silence.observe(stamp, raw_ns, self.rate, &self.history, is_due);
     }
 
-    /// Sound no longer reaches the output where it should: silence until frames can be placed
-    /// again.
+    /// Stops the output because its timing is lost. It stays silent until frames can be scheduled again.
     fn stop(&mut self) {
         if self.started {
             self.line.set_feeding(false);
@@ -317,7 +310,7 @@ impl Renderer {
         self.started = false;
     }
 
-    /// At the start, and when the device has overtaken us, rendering goes on a little ahead of it.
+    /// Restarts rendering a little ahead of the device, at the start and whenever the device has overtaken the renderer.
     fn start_or_catch_up(&mut self) {
         if self.started && self.written >= self.taken() {
             return;

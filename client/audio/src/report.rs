@@ -1,4 +1,4 @@
-//! What sounds at the output right now, told from what was rendered and when it sounds.
+//! Reports what the output is playing, from the rendered blocks and the device's clock.
 
 use jam_proto::quality::Quality;
 use jam_proto::time::{FLICKS_PER_SECOND, Flicks, SharedTime};
@@ -14,40 +14,39 @@ use super::{ClockView, PlayerState};
 pub struct Report {
     /// CLOCK_MONOTONIC, ns.
     pub mono_ns: i64,
-    /// The raw clock when it was made, ns.
+    /// The raw clock when the report was made, ns.
     pub raw_ns: i64,
     /// Shared time at that instant, ns.
     pub shared_ns: Option<i64>,
-    /// What the player does.
+    /// The player's state.
     pub state: PlayerState,
     /// The current song.
     pub song: Option<Song>,
-    /// The frame.
+    /// The position in the song.
     pub frame: u64,
-    /// By how much faster than nominal the song is played, by the device's clock.
+    /// How much faster than nominal the song is played, by the device's clock.
     pub rate_ppm: f64,
-    /// How much later it sounds than it is due.
+    /// How late the output is against the schedule.
     pub error_ns: i64,
     /// The quality of what sounds: kbit/s, or 0: the original.
     pub quality: Option<Quality>,
-    /// What makes this report another state than the one before, besides `state` and `song`: the
-    /// origin of the time line.
+    /// The song's origin on the timeline. Like a new `state` or `song`, a new origin counts as a change.
     pub origin: Option<i64>,
 }
 
 impl Report {
-    /// Whether it says anything that can't be worked out from an earlier one.
+    /// Whether this report says anything that can't be extrapolated from `earlier`.
     pub fn tells_more_than(&self, earlier: &Self) -> bool {
         let told = |one: &Self| (one.state, one.song, one.origin, one.quality);
         told(self) != told(earlier)
     }
 }
 
-/// How many songs ahead are looked at.
+/// How many upcoming songs count towards the buffer.
 const SONGS_AHEAD: usize = 8;
 
 impl Renderer {
-    /// When something else began to sound between two CLOCK_MONOTONIC instants, in order.
+    /// The instants at which the output changed between two CLOCK_MONOTONIC instants, in order.
     pub fn changes(&self, after_ns: i64, until_ns: i64, clocks: &ClockPair) -> Vec<i64> {
         if !self.clock.ready() {
             return Vec::new();
@@ -57,7 +56,7 @@ impl Renderer {
         let pieces = self.history.from(0);
         let changed = pieces.clone().zip(pieces.skip(1)).filter(|(a, b)| told(a) != told(b));
         let within = changed.filter_map(|(_, piece)| {
-            // Half a frame later: to the nanosecond it may still be the one before.
+            // Add half a frame, because the exact start may round to the previous frame.
             let half_ns = 500_000_000 / i64::from(self.rate);
             let began_ns = clocks.mono(self.clock.raw_at(piece.block.start)) + half_ns;
             (after_ns < began_ns && began_ns <= until_ns).then_some(began_ns)
@@ -80,7 +79,7 @@ impl Renderer {
             .ok()
             .and_then(|frame| self.history.at(frame).map(|piece| (frame, piece)));
         let Some((frame, piece)) = piece else {
-            // A hole, or just started.
+            // Nothing was rendered for this frame: there is a gap, or the player has just started.
             let (due, _) = Due::at(room, view.map.at(now_raw_ns + self.trim_ns));
             let state =
                 if self.has_sounded() { PlayerState::Starved } else { PlayerState::Joining };
@@ -116,7 +115,7 @@ impl Renderer {
         let begun = position.floor().max(0.0);
         let report = Report { frame: begun as u64, ..report };
         let Some(song) = piece.due.sounding() else { return report };
-        // How long ago, in device frames, and then in time.
+        // How long ago the song's frame began, in device frames and then in ns.
         let ago_frames = (position - begun) / (piece.step * song.frames_per_flick());
         let ago_ns = (ago_frames * 1e9 / f64::from(self.rate)).round() as i64;
         let raw_ns = self.clock.raw_at(frame) - ago_ns;
@@ -130,7 +129,7 @@ impl Renderer {
         }
     }
 
-    /// Playable sound ahead of `report` without a hole, across songs.
+    /// The playable audio ahead of `report` without a gap, across songs.
     pub fn buffer_ms(&self, report: &Report) -> u32 {
         let (Some(room), Some(song), Some(shared_ns)) = (&self.room, report.song, report.shared_ns)
         else {

@@ -1,17 +1,16 @@
-//! A resampler that knows exactly which moment of its input it outputs.
+//! A resampler that tracks the exact input position of each output frame.
 //!
-//! Every song goes through it, also at the device's own rate, since it is what follows the device's
-//! clock. It starts at any position and takes any step from block to block, which resamplers that are
-//! made for fixed ratios don't.
+//! Every song goes through it, even at the device's own rate, because it compensates for the device's drift. It can start at any
+//! position and change its step from block to block, which fixed-ratio resamplers can't.
 //!
-//! Measured at 44.1 kHz to 48 kHz: level within 0.0001 dB up to 20 kHz, and what is not the tone
-//! at least 110 dB below it.
+//! Measured from 44.1 kHz to 48 kHz, the level is within 0.0001 dB up to 20 kHz, and noise and distortion are at least 110 dB
+//! below the tone.
 
 use jam_media::Filter;
 
 use super::ring::CHANNELS;
 
-/// Stereo, from songs at one rate to a device at one rate.
+/// Resamples stereo from one song rate to one device rate.
 pub struct Resampler {
     in_rate: u32,
     filter: Filter,
@@ -21,18 +20,18 @@ pub struct Resampler {
     left: Vec<f32>,
     right: Vec<f32>,
     from: i64,
-    /// What is fed, before it is parted.
+    /// The interleaved input, before it is split into channels.
     fed: Vec<f32>,
 }
 
-/// Where input comes from: fills interleaved stereo frames in order, all of them.
+/// The input of a resampler. It supplies interleaved stereo frames in order, and always fills the whole buffer.
 pub trait Input {
     /// Fills `out` with the next frames.
     fn feed(&mut self, out: &mut [f32]);
 }
 
 impl Resampler {
-    /// From `in_rate` to `out_rate`, both in frames a second.
+    /// Creates a resampler from `in_rate` to `out_rate`, both in Hz.
     pub fn new(in_rate: u32, out_rate: u32) -> Self {
         Self {
             in_rate,
@@ -50,14 +49,13 @@ impl Resampler {
         self.in_rate
     }
 
-    /// How far before a position input has to begin for [`Resampler::begin`].
+    /// How many frames before the start position the input must begin, for [`Resampler::begin`].
     pub fn preroll(&self) -> u64 {
         self.filter.taps() as u64 / 2
     }
 
-    /// Starts anew, so that the next output frame, at `step` input frames after the last one, lies
-    /// exactly at `at`. Positions count from the input's first frame, which is
-    /// [`Resampler::preroll`] frames before the whole part of `at`.
+    /// Restarts so that the next output frame lies exactly at `at`, if it is rendered with `step`. Positions count from the
+    /// input's first frame, which is [`Resampler::preroll`] frames before the whole part of `at`.
     pub fn begin(&mut self, at: f64, step: f64) {
         self.last = at - step;
         self.from = 0;
@@ -90,7 +88,7 @@ impl Resampler {
         at as i64 - (self.filter.taps() as i64 / 2 - 1)
     }
 
-    /// Holds exactly the input that output frames between two positions are made of.
+    /// Drops and reads input, so that the buffers hold exactly what the output frames between two positions need.
     fn take_in(&mut self, at: f64, until: f64, input: &mut dyn Input) {
         let past = (self.first_of(at) - self.from).clamp(0, self.left.len() as i64);
         self.left.drain(..past as usize);

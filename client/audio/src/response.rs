@@ -1,26 +1,26 @@
-//! How soon a change of the room can be heard here. Listeners report it, and the leader announces changes as far ahead as that takes.
+//! Measures how soon a change of the room can be heard here. Listeners report this, and the leader schedules changes that far
+//! ahead.
 
 use jam_proto::time::SharedTime;
 
-/// How it went with the changes of the room so far.
+/// How quickly the player has responded to changes of the room.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Response {
-    /// From the stamp of a change to when it could be heard here: the most that one of the last seconds took, ns. `None`:
-    /// nothing has changed for a while.
+    /// The longest time in the last seconds from a change's timestamp until it could be heard here, ns. `None` if nothing has
+    /// changed for a while.
     pub need_ns: Option<i64>,
-    /// The part of that which lies behind the network: from hearing of a change to when it could sound, ns. `None`:
-    /// nothing sounds yet.
+    /// The local part of that time: from the arrival of a change until it can be heard, ns. `None` if nothing is playing yet.
     pub reach_ns: Option<i64>,
-    /// Changes that came.
+    /// The number of changes that were measured.
     pub changes: u64,
 }
 
-/// Whoever reports does so about once a second.
+/// A measurement is kept for this long, which is enough because listeners report about once a second.
 const REPORTED_WITHIN_NS: i64 = 2_000_000_000;
-/// What took longer was held up by a line that was lost, which says nothing of the next change.
+/// A change that took longer was delayed by a lost connection, which says nothing about the next change.
 const HELD_UP_NS: i64 = 1_000_000_000;
 
-/// Takes the time.
+/// Measures the [`Response`].
 #[derive(Debug, Default)]
 pub(super) struct ResponseMeter {
     response: Response,
@@ -29,15 +29,16 @@ pub(super) struct ResponseMeter {
 }
 
 impl ResponseMeter {
-    /// What is reported.
+    /// The current measurements.
     pub fn response(&self) -> Response {
         self.response
     }
 
-    /// At `now_ns`, which is `now` by shared time, what comes can be heard from `reach` on; `None`: nothing sounds.
+    /// Updates the output delay. A change that arrives now can be heard from `reach` on, which is `None` if nothing is playing.
+    /// `now` is in shared time, and `now_ns` is the same instant on the caller's clock.
     pub fn look(&mut self, reach: Option<SharedTime>, now: SharedTime, now_ns: i64) {
         let reach_ns = reach.map(|reach| reach.since(now).as_nanos());
-        // It depends on how far the device is with what it took last. The most counts at once, and is forgotten slowly.
+        // The delay depends on how far the device is through its last buffer. A peak counts at once and decays slowly.
         let faded = self.response.reach_ns.map(|before| before - before / 64);
         self.response.reach_ns = reach_ns.map(|ns| ns.max(faded.unwrap_or(0)));
         if now_ns - self.at_ns > REPORTED_WITHIN_NS {
@@ -45,7 +46,7 @@ impl ResponseMeter {
         }
     }
 
-    /// A change of this stamp came, which can be heard from `reach` on.
+    /// Records a change with this timestamp, which can be heard from `reach` on.
     pub fn take(&mut self, stamp: SharedTime, reach: SharedTime, now_ns: i64) {
         let need_ns = reach.since(stamp).as_nanos();
         if !(0..HELD_UP_NS).contains(&need_ns) {
@@ -82,7 +83,7 @@ mod tests {
         assert_eq!(change(10_100, 10_170).need_ns, Some(70 * MS));
         let third = change(10_200, 10_240);
         assert_eq!((third.need_ns, third.changes), (Some(70 * MS), 3));
-        // One that came seconds late is no measure.
+        // A change that arrived seconds late is ignored.
         assert_eq!(change(10_200, 12_100).changes, 3);
         assert_eq!(change(13_000, 13_045).need_ns, Some(45 * MS), "the slow one is long ago");
     }

@@ -1,12 +1,12 @@
-//! Between the renderer and the device's callback: lock-free, and addressed by device frame.
+//! The ring buffer between the renderer and the device's callback. It is lock-free, and addressed by device frame.
 //!
-//! Each device frame has its own place in a bank. So a late frame is lost by itself, a missing one is a hole of exactly
-//! its length, and what sounds afterwards is still in its place.
+//! Each device frame has its own slot in a bank. So a late frame is simply lost, missing frames leave a gap of exactly their
+//! length, and the audio after them stays on time.
 //!
-//! There are two banks, and the device plays one of them. What is on it can be replaced as often as the renderer wants
-//! ([`RingWriter::replace`]): the renderer writes the new sound onto the other bank, behind a copy of what is still to be played
-//! of the old, and changes the banks. The device *claims* its frames, and learns the bank, with one atomic addition. So
-//! each frame is of the old sound or of the new one, and the renderer knows from which one on.
+//! There are two banks, and the device plays one of them. The renderer can replace its contents as often as it wants
+//! ([`RingWriter::replace`]): it copies the old audio that is still to be played to the other bank, appends the new audio, and
+//! swaps the banks. The device *claims* its frames, and learns the bank, with one atomic addition. So each frame is either old or
+//! new audio, and the renderer knows where the new audio begins.
 //!
 //! [`RingReader`] is what runs in the callback: no lock, no allocation, no logging, and bounded work.
 
@@ -18,7 +18,7 @@ use rtrb::{Consumer, Producer, RingBuffer};
 
 use super::gate::{Gate, OpenFrames};
 
-/// Frames in a block at most: 2.7 ms at 48 kHz.
+/// The maximum number of frames in a block: 2.7 ms at 48 kHz.
 pub const BLOCK_FRAMES: usize = 128;
 /// Stereo.
 pub const CHANNELS: usize = 2;
@@ -39,7 +39,7 @@ pub struct Block {
 }
 
 impl Block {
-    /// Silence of no frames at `start`.
+    /// An empty block at `start`.
     pub const fn empty(start: u64) -> Self {
         Self { start, frames: 0, audio: [0.0; BLOCK_FRAMES * CHANNELS] }
     }
@@ -49,7 +49,7 @@ impl Block {
         self.start + u64::from(self.frames)
     }
 
-    /// The sound of its frames.
+    /// The samples of its frames.
     pub fn sound(&self) -> &[f32] {
         &self.audio[..usize::from(self.frames) * CHANNELS]
     }
@@ -59,45 +59,44 @@ impl Block {
 /// at `at_ns` by the device's clock.
 #[derive(Clone, Copy, Debug)]
 pub struct Stamp {
-    /// First frame asked for.
+    /// The first requested frame.
     pub frame: u64,
-    /// How many were.
+    /// The number of requested frames.
     pub frames: u32,
     /// When the first one sounds, by the device's clock.
     pub at_ns: i64,
-    /// How often the device had run out of sound until then; after that its frames sound later
-    /// than before.
+    /// The number of device underruns so far. After each, the device's frames sound later than before.
     pub xruns: u64,
-    /// Frames until then that were played without any sound of ours: none was there yet, or the device went on without us.
+    /// The number of frames so far that were played without rendered audio, because none was ready or the device skipped them.
     pub empty: u64,
-    /// How often its sound had gone to another output until then: a line of stamps of its own, but no hole.
+    /// How often the stream has moved to another output so far. A move starts a new series of stamps, but is not an underrun.
     pub moves: u64,
 }
 
 struct Shared {
     banks: [Bank; 2],
-    /// Twice the first frame that the device has not claimed yet, and 1 if it plays the second bank.
+    /// Bit 0 is the bank that the device plays. The other bits are the first frame that it has not claimed yet.
     claimed: AtomicU64,
-    /// Frames that were asked for and not there, since the renderer said that it feeds.
+    /// The number of requested frames that were missing while `feeding` was set.
     missing: AtomicU64,
     feeding: AtomicBool,
     xruns: AtomicU64,
     moves: AtomicU64,
-    /// f32 bits.
+    /// The bits of an `f32`.
     gain: AtomicU32,
     open: OpenFrames,
 }
 
-/// A place for each frame of the device, for a while.
+/// A circular buffer with one slot for each device frame.
 struct Bank {
     /// Frame `n` lies at `n` modulo the length, a power of two: the bits of its left and of its right sample, or
     /// [`NOTHING`].
     frames: Box<[AtomicU64]>,
-    /// Behind the last frame that was written.
+    /// One past the last frame that was written.
     until: AtomicU64,
 }
 
-/// In the place of a frame without sound. As samples it would be no numbers.
+/// Marks a slot without audio. As samples, these bits would be NaN.
 const NOTHING: u64 = u64::MAX;
 
 /// The renderer's end.
@@ -113,21 +112,21 @@ pub struct RingReader {
     stamps: Producer<Stamp>,
     shared: Arc<Shared>,
     next: u64,
-    /// Frames so far that had no sound.
+    /// The number of frames so far that had no audio.
     empty: u64,
     gain: f32,
     gain_step: f32,
     gate: Gate,
 }
 
-/// Lets a device's error callback say what happened to its sound.
+/// Lets a device's error callback report underruns and moves to another output.
 #[derive(Clone)]
 pub struct XrunCounter(Arc<Shared>);
 
-/// Full scale in 20 ms: quick to the ear, without a click.
+/// A ramp over the full scale takes 20 ms, which sounds immediate but does not click.
 const GAIN_RAMP_S: f32 = 0.02;
 
-/// A new link for a device of `rate` frames a second, with `gain` to begin with.
+/// Creates a ring for a device with this sample rate, and with `gain` as its initial volume.
 pub fn ring(rate: u32, gain: f32) -> (RingWriter, RingReader) {
     let (to_line, stamps) = RingBuffer::new(STAMPS);
     let frames = BANK_FRAMES * rate.div_ceil(BANK_RATE).next_power_of_two() as usize;
@@ -170,7 +169,7 @@ impl Bank {
     }
 
     fn clear(&self, from: u64, until: u64) {
-        // What went round more than once is cleared once.
+        // A range that is longer than the bank clears each slot only once.
         for frame in from.max(until.saturating_sub(self.frames.len() as u64))..until {
             self.place(frame).store(NOTHING, Ordering::Relaxed);
         }
@@ -185,7 +184,7 @@ impl RingWriter {
         frame + BLOCK_FRAMES as u64 <= self.claimed() + ahead as u64
     }
 
-    /// Puts a block behind all that is there. What lies between is a hole.
+    /// Appends a block. Any frames between the previous block and this one are left silent.
     pub fn push(&mut self, block: &Block) {
         let bank = &self.shared.banks[self.bank];
         bank.clear(bank.until.load(Ordering::Relaxed), block.start);
@@ -193,9 +192,9 @@ impl RingWriter {
         bank.until.store(block.end(), Ordering::Release);
     }
 
-    /// Puts blocks that follow each other in the place of all that is there from the first one's beginning on. Returns
-    /// `false`, and changes nothing, if the device has claimed the first frame by then; with `even_late` it plays what is
-    /// left of them.
+    /// Replaces everything from the first block's start on with these consecutive blocks. Returns `false`, and changes nothing,
+    /// if the device has already claimed the first frame. With `even_late` it succeeds anyway, and the device plays the rest of
+    /// the blocks.
     pub fn replace<'a>(
         &mut self,
         blocks: impl Iterator<Item = &'a Block> + Clone,
@@ -223,7 +222,7 @@ impl RingWriter {
         changed
     }
 
-    /// Takes away all that the device has not claimed yet.
+    /// Discards everything that the device has not claimed yet.
     pub fn clear(&mut self) {
         self.shared.banks[self.bank].until.store(self.claimed(), Ordering::Release);
     }
@@ -238,29 +237,29 @@ impl RingWriter {
         self.stamps.pop().ok()
     }
 
-    /// Says whether frames without sound are holes (or just nothing to play).
+    /// Sets whether frames without audio count as missing. Otherwise there is simply nothing to play.
     pub fn set_feeding(&self, feeding: bool) {
         self.shared.feeding.store(feeding, Ordering::Relaxed);
     }
 
-    /// Frames of all holes so far.
+    /// The total number of missing frames.
     pub fn missing(&self) -> u64 {
         self.shared.missing.load(Ordering::Relaxed)
     }
 
-    /// The frames that are audible.
+    /// Sets the range of frames that are audible.
     pub fn set_open(&self, frames: Range<u64>) {
         self.shared.open.store(frames);
     }
 
-    /// The volume to move to.
+    /// Sets the volume to ramp to.
     pub fn set_gain(&self, gain: f32) {
         self.shared.gain.store(gain.to_bits(), Ordering::Relaxed);
     }
 }
 
 impl RingReader {
-    /// For the error callback.
+    /// Returns a handle for the error callback.
     pub fn xruns(&self) -> XrunCounter {
         XrunCounter(Arc::clone(&self.shared))
     }
@@ -270,7 +269,7 @@ impl RingReader {
         self.next
     }
 
-    /// The device went on to `frame` without us.
+    /// Skips to `frame`, which the device has reached without reading from the ring.
     pub fn skip_to(&mut self, frame: u64) {
         let skipped = frame.saturating_sub(self.next);
         self.claim(skipped);
@@ -278,12 +277,11 @@ impl RingReader {
         self.miss(skipped);
     }
 
-    /// The device asks for `frames` frames, of which the first sounds at `at_ns` by its clock.
+    /// Publishes a stamp: the device asks for `frames` frames, of which the first sounds at `at_ns` by its clock.
     pub fn stamp(&mut self, frames: usize, at_ns: i64) {
         let xruns = self.shared.xruns.load(Ordering::Relaxed);
         let moves = self.shared.moves.load(Ordering::Relaxed);
-        // No room means that the renderer has been asleep for long; it can do without these
-        // stamps.
+        // A full queue means that the renderer has been stalled for a long time. It can do without these stamps.
         let frame = self.next;
         let frames = frames as u32;
         let _ = self.stamps.push(Stamp { frame, frames, at_ns, xruns, empty: self.empty, moves });
@@ -314,7 +312,7 @@ impl RingReader {
         self.apply_gain(out);
     }
 
-    /// The next frames are the device's. Returns the bank that they are on.
+    /// Claims the next frames for the device. Returns the bank that they are on.
     fn claim(&self, frames: u64) -> usize {
         (self.shared.claimed.fetch_add(frames << 1, Ordering::AcqRel) & 1) as usize
     }
@@ -342,12 +340,12 @@ impl RingReader {
 }
 
 impl XrunCounter {
-    /// The device ran out of sound.
+    /// Counts an underrun of the device.
     pub fn ran_out(&self) {
         self.0.xruns.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// The sound goes to another output from now on.
+    /// Counts a move of the stream to another output.
     pub fn moved(&self) {
         self.0.moves.fetch_add(1, Ordering::Relaxed);
     }

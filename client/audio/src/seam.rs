@@ -1,28 +1,28 @@
-//! The seam between two songs of different rates, that belong together.
+//! The seam (gapless boundary) between two songs with different sample rates.
 //!
-//! A resampler's filter reaches over the end of its song. What it finds there has to be the other song, or the sound breaks off
-//! and begins anew within a millisecond: a click. So each song is continued over the seam at its own rate, with what lies on the
-//! other side, interpolated.
+//! A resampler's filter reaches past the end of its song. It must find the other song there, or the audio would break off and
+//! restart within a millisecond, which clicks. So each song is extended across the seam at its own rate, by interpolating the
+//! other song.
 
 use std::collections::VecDeque;
 
 /// A frame of stereo.
 pub type Frame = [f32; 2];
 
-/// Points of the interpolation: so many on each side of an instant, where there are.
+/// The interpolation uses up to this many points on each side of an instant.
 const HALF: usize = 3;
 
-/// What lies on both sides: the last frames of one song and the first ones of the other.
+/// The last frames of one song and the first frames of the next.
 pub struct Seam {
-    /// Instants in seconds from the seam on, and what sounds then.
+    /// Each frame with its time in seconds, relative to the seam.
     points: Vec<(f64, Frame)>,
     ending_rate: f64,
     following_rate: f64,
 }
 
 impl Seam {
-    /// Of a song that `ends` with these frames, the last one a frame's length before the seam, and one that `begins` at it. Rates are
-    /// in frames a second.
+    /// Joins a song that `ends` with these frames and one that `begins` with those. The last frame of `ends` lies one frame
+    /// period before the seam, and the first of `begins` lies on it. Rates are in Hz.
     pub fn new(
         ends: &VecDeque<Frame>,
         ending_rate: u32,
@@ -48,7 +48,8 @@ impl Seam {
         (1..=count).rev().map(|n| self.at(-(n as f64) / self.following_rate))
     }
 
-    /// What sounds at an instant: the polynomial through the points around it (Lagrange); silence where nothing is known.
+    /// Interpolates the frame at an instant with the Lagrange polynomial through the points around it. Returns silence outside
+    /// the known points.
     fn at(&self, seconds: f64) -> Frame {
         let next = self.points.partition_point(|(at, _)| *at < seconds);
         let first = next.saturating_sub(HALF);

@@ -4,7 +4,7 @@ use super::PlayerState;
 use super::history::History;
 use super::ring::Stamp;
 
-/// Stamps of one device jitter by less: what is missing between two of them was not played, ns.
+/// The stamps of one device jitter by less than this, so a longer gap between two of them is time that was not played, ns.
 const STAMPS_JITTER_NS: i64 = 30_000_000;
 
 /// Silence so far, from the first sound on.
@@ -12,11 +12,11 @@ const STAMPS_JITTER_NS: i64 = 30_000_000;
 pub struct Silence {
     /// How many times the sound stopped.
     pub times: u64,
-    /// How long it was gone in all, ns.
+    /// The total length of the silence, ns.
     pub total_ns: i64,
 }
 
-/// Follows a device from stamp to stamp. What became of the frames of one callback is known at the next one.
+/// Follows a device from stamp to stamp. Whether the frames of one callback had audio is known only at the next callback.
 #[derive(Debug, Default)]
 pub(super) struct SilenceMeter {
     silence: Silence,
@@ -27,10 +27,10 @@ pub(super) struct SilenceMeter {
     last: Option<Callback>,
 }
 
-/// The callback whose fate is not known yet.
+/// The last callback, whose frames have not been counted yet.
 #[derive(Clone, Copy, Debug)]
 struct Callback {
-    /// `None`: it was another device's.
+    /// `None` if the callback came from an earlier device.
     stamp: Option<Stamp>,
     raw_ns: i64,
 }
@@ -41,15 +41,15 @@ impl SilenceMeter {
         self.silence
     }
 
-    /// The device is gone: what comes next is another one's stamp.
+    /// Notes that the device is gone, so the next stamp comes from another one.
     pub(super) fn detach(&mut self) {
         if let Some(last) = &mut self.last {
             last.stamp = None;
         }
     }
 
-    /// Takes a stamp whose first frame sounds at `raw_ns` on a device of `rate`. `history` is what was rendered,
-    /// and `is_due` tells whether a song is due at an instant of the raw clock.
+    /// Processes a stamp whose first frame sounds at `raw_ns` on a device with this `rate`. `history` is what was rendered, and
+    /// `is_due` says whether a song is due at an instant of the raw clock.
     pub(super) fn observe(
         &mut self,
         stamp: Stamp,
@@ -77,7 +77,7 @@ impl SilenceMeter {
         }
         let in_ns = |frames: u64| (frames as f64 * 1e9 / f64::from(rate)) as i64;
         let length_ns = in_ns(window.end - window.start);
-        // Sound that is sent elsewhere is placed anew without a hole.
+        // A move to another output shifts the stamps, which does not count as a gap.
         let late_ns =
             if stamp.moves == last.moves { raw_ns - before.raw_ns - length_ns } else { 0 };
         let ran_out = stamp.xruns != last.xruns;

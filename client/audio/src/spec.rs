@@ -19,13 +19,13 @@ pub enum OutputSpec {
 /// The virtual device: a clock that is off by `drift_ppm`, and a recording.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct VirtualSpec {
-    /// By how much its clock runs faster than CLOCK_MONOTONIC, ppm.
+    /// How much faster than CLOCK_MONOTONIC its clock runs, ppm.
     pub drift_ppm: f64,
-    /// Where every frame of its clock is written; the index lies beside it.
+    /// The WAV file that records every frame of the device. The index is written beside it.
     pub wav: Option<PathBuf>,
 }
 
-/// An `--output` that can't be.
+/// An invalid value of `--output`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "'{given}' is not an output: {why}; use a device from `jam outputs`, `virtual[:drift=PPM][,wav=FILE]`, `wav:FILE` or `none`"
@@ -35,7 +35,7 @@ pub struct InvalidOutput {
     why: String,
 }
 
-/// More than any crystal is off, and less than what the player may steer.
+/// This is more than the drift of any crystal, and less than what the player can correct.
 const DRIFT_PPM_MAX: f64 = 400.0;
 
 impl OutputSpec {

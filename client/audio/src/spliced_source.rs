@@ -1,5 +1,5 @@
-//! A spliced source: one song after another as one input of one resampler, which is never reset between them. Where a song of
-//! another rate follows, the input goes on over the seam as far as the filter reaches.
+//! Joins consecutive songs into one input of one resampler, which is never reset between them. If a song with another rate
+//! follows, the input is extended across the seam as far as the filter reaches.
 
 use std::collections::VecDeque;
 
@@ -11,7 +11,7 @@ use super::resample::{Input, Resampler};
 use super::ring::CHANNELS;
 use super::seam::{Frame, Seam};
 
-/// What plays: songs of one rate, spliced to the frame.
+/// A sequence of songs with the same rate, spliced to the frame.
 pub struct SplicedSource {
     resampler: Resampler,
     input: SplicedInput,
@@ -19,42 +19,42 @@ pub struct SplicedSource {
 
 /// A song in the input.
 pub struct Part {
-    /// Its entry.
+    /// The song's queue entry.
     pub entry: EntryId,
-    /// Its exact length.
+    /// The exact length in frames.
     pub frames: u64,
-    /// What decodes it.
+    /// The song's decoder.
     pub sound: Box<dyn SampleSource>,
-    /// What its samples are multiplied with.
+    /// The factor that is applied to its samples.
     pub gain: f32,
 }
 
 /// The resampler's input: coordinates count from its first frame.
 struct SplicedInput {
     rate: u32,
-    /// Parts with the coordinate of their frame 0, by that.
+    /// The parts in order, each with the coordinate of its frame 0.
     parts: VecDeque<(i64, Part)>,
     fed: i64,
-    /// What comes right before the first part.
+    /// The frames that precede the first part.
     lead_in: Vec<Frame>,
-    /// What was fed last of the parts.
+    /// The most recent frames that were fed from the parts.
     recent: VecDeque<Frame>,
-    /// How a song of another rate begins that follows the last part: its rate, and its first frames.
+    /// The rate and the first frames of the song after the last part, if its rate differs.
     follower: Option<(u32, Vec<Frame>)>,
-    /// Made when the last part was fed.
+    /// Created once the last part has been fed completely.
     seam: Option<Seam>,
 }
 
-/// Frames that are kept of what was fed, so that a song of 8 kHz may follow one of 192 kHz.
+/// How many of the fed frames are kept: enough for an 8 kHz song to follow a 192 kHz song.
 const RECENT: usize = 1024;
-/// Frames by which a seam's interpolation reaches further than a filter.
+/// How many frames further than the filter a seam's interpolation reaches.
 const MARGIN: usize = 4;
-/// The steps that the resampler takes are within this of nominal.
+/// The resampler's step stays within this fraction of the requested step.
 const STEP_RANGE: f64 = 0.01;
 
 impl SplicedSource {
-    /// Begins with `part`, so that the next output frame is its frame `at` (a fraction) at the
-    /// speed of `step` song frames for each output frame. Right before its first frame comes `lead_in`, and silence before that.
+    /// Starts with `part`, so that the next output frame is its fractional frame `at`, at a speed of `step` song frames for each
+    /// output frame. `lead_in` precedes the song's first frame, and silence precedes that.
     pub fn begin(
         mut resampler: Resampler,
         mut part: Part,
@@ -88,17 +88,17 @@ impl SplicedSource {
         self.input.parts[0].1.sound.quality()
     }
 
-    /// How many frames of its songs were silence so far because they are not here.
+    /// How many frames of its songs have been replaced by silence because they were not available.
     pub fn missing(&self) -> u64 {
         self.input.parts.iter().map(|(_, part)| part.sound.missing()).sum()
     }
 
-    /// The song that follows without a seam, if it is spliced in already.
+    /// The song that follows gaplessly, if it is spliced in already.
     pub fn next_entry(&self) -> Option<EntryId> {
         self.input.parts.get(1).map(|(_, part)| part.entry)
     }
 
-    /// Input's rate.
+    /// The sample rate of the input.
     pub fn rate(&self) -> u32 {
         self.resampler.in_rate()
     }
@@ -112,14 +112,15 @@ impl SplicedSource {
         has_none && (0..i64::from(self.rate()) / 10).contains(&left)
     }
 
-    /// Splices in what follows, from its first frame.
+    /// Appends the next song, from its first frame.
     pub fn chain(&mut self, mut part: Part) {
         let (_, end) = self.end();
         part.sound.seek(0);
         self.input.parts.push_back((end, part));
     }
 
-    /// A song of another rate follows, as soon as this source is over. Another source will play it.
+    /// Reads the first frames of the next song, whose rate differs, to extend this source across the seam. Another source will
+    /// play that song.
     pub fn foresee(&mut self, part: &mut Part, rate: u32) {
         let reach = self.resampler.preroll() as f64 / f64::from(self.rate());
         let frames = (reach * f64::from(rate)).ceil() as usize + MARGIN;
@@ -131,14 +132,14 @@ impl SplicedSource {
         self.input.follower = Some((rate, begins));
     }
 
-    /// What the source that plays the foreseen song has to begin with, through its own resampler. None: it was not foreseen, or
-    /// this source is not over.
+    /// The frames that must precede the next song in its own `resampler`. Returns `None` if [`Self::foresee`] was not called, or
+    /// if this source has not reached its end.
     pub fn lead_in(&self, resampler: &Resampler) -> Option<Vec<Frame>> {
         let seam = self.input.seam.as_ref()?;
         Some(seam.ahead(resampler.preroll() as usize).collect())
     }
 
-    /// The next song is the one that plays; returns the one that ended.
+    /// Makes the next song the current one, and returns the one that ended.
     pub fn promote(&mut self) -> Option<Part> {
         debug_assert!(self.input.parts.len() > 1);
         self.input.parts.pop_front().map(|(_, part)| part)
@@ -149,25 +150,25 @@ impl SplicedSource {
     pub fn render(&mut self, out: &mut [f32], at: f64, step: f64) {
         let frames = (out.len() / CHANNELS) as f64;
         let target = self.input.parts[0].0 as f64 + at + (frames - 1.0) * step;
-        // What earlier blocks were off by rounding is made good here.
+        // This corrects the rounding errors of earlier blocks.
         let exact = (target - self.resampler.next_position(0.0)) / frames;
         let exact = exact.clamp(step * (1.0 - STEP_RANGE), step * (1.0 + STEP_RANGE));
         self.resampler.run(out, exact, &mut self.input);
     }
 
-    /// Renders on at the same speed, wherever that leads: for a fade.
+    /// Continues to render at `step` without a target position, for a fade-out.
     pub fn render_on(&mut self, out: &mut [f32], step: f64) {
         for block in out.chunks_mut(super::ring::BLOCK_FRAMES * CHANNELS) {
             self.resampler.run(block, step, &mut self.input);
         }
     }
 
-    /// Takes it apart: the resampler, and the songs.
+    /// Consumes the source, and returns its resampler and its songs.
     pub fn end_it(self) -> (Resampler, impl Iterator<Item = Part>) {
         (self.resampler, self.input.parts.into_iter().map(|(_, part)| part))
     }
 
-    /// Begin and end of the last part.
+    /// The coordinates at which the last part starts and ends.
     fn end(&self) -> (i64, i64) {
         let (start, part) = self.input.parts.back().expect("a voice has a song");
         (*start, *start + part.frames as i64)
@@ -220,7 +221,7 @@ impl Input for SplicedInput {
 }
 
 impl SplicedInput {
-    /// What comes behind the last part, from coordinate `at` on.
+    /// Fills `out` with the frames after the last part, from coordinate `at` on.
     fn go_beyond(&mut self, out: &mut [f32], at: i64) {
         if let Some((rate, begins)) = &self.follower {
             let recent = &self.recent;

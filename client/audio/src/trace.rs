@@ -13,7 +13,7 @@ use jam_proto::sync::DeviceClock;
 use super::report::Report;
 use super::{AudioError, ClockView, Silence};
 
-/// Lines that may wait for the disk: about 20 s of them.
+/// How many lines may wait for the disk: about 20 s of them.
 const WAITING_MAX: usize = 256;
 
 /// Writes the trace.
@@ -23,7 +23,7 @@ pub struct Trace {
     lost: u64,
 }
 
-/// A line, with the names of the contract.
+/// One line of the trace. The field names are part of the file format.
 #[derive(serde::Serialize)]
 struct TraceLine {
     mono_ns: i64,
@@ -48,7 +48,7 @@ struct TraceLine {
     silences: u64,
     silent_ns: i64,
     quality: Option<String>,
-    /// How long ago a leader's clock was heard.
+    /// The time since the last exchange with a leader's clock.
     unheard_ns: Option<i64>,
     sigma_ns: Option<i64>,
     rtt_ns: Option<i64>,
@@ -63,7 +63,7 @@ struct TraceLine {
 pub struct Context<'a> {
     /// The room's code.
     pub room: Option<&'a str>,
-    /// Up to where the room is known.
+    /// The latest known revision of the room.
     pub revision: Option<u64>,
     /// The clock in use.
     pub view: Option<&'a ClockView>,
@@ -71,16 +71,16 @@ pub struct Context<'a> {
     pub device: &'a DeviceClock,
     /// Playable sound ahead.
     pub buffer_ms: u32,
-    /// So far.
+    /// The silence so far.
     pub silence: Silence,
-    /// So far.
+    /// The number of underruns so far.
     pub underruns: u64,
-    /// So far.
+    /// The number of jumps so far.
     pub jumps: u64,
 }
 
 impl Trace {
-    /// Begins the file anew.
+    /// Creates or truncates the file, and starts the writer thread.
     pub fn create(path: &Path) -> Result<Self, AudioError> {
         let file = File::create(path)
             .map_err(|source| AudioError::File { path: path.to_owned(), source })?;
@@ -140,13 +140,13 @@ impl Drop for Trace {
     fn drop(&mut self) {
         self.lines = None;
         if let Some(writer) = self.writer.take() {
-            // It ends when it has written what waits.
+            // The thread ends once it has written all queued lines.
             let _ = writer.join();
         }
     }
 }
 
-/// To a thousandth of a ppm.
+/// Rounds to a thousandth of a ppm.
 fn round_ppm(ppm: f64) -> f64 {
     (ppm * 1e3).round() / 1e3
 }

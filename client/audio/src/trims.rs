@@ -1,24 +1,24 @@
-//! By how much each output sounds later than it says, as somebody found out: kept in a file.
+//! Trims: manual latency corrections for outputs, which are kept in a file.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The most that a trim may be, either way: more is a mistake.
+/// The largest trim in either direction. A larger one is a mistake.
 pub const TRIM_MS_MAX: f64 = 2000.0;
 
-/// Trims by the id of their output, in milliseconds; positive: it sounds later than it says.
+/// Trims in milliseconds, by output id. A positive trim means that the output sounds later than it reports.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trims(BTreeMap<String, f64>);
 
 impl Trims {
-    /// Where they are, in a user's state folder.
+    /// The path of the file in a user's state folder.
     pub fn path(state_dir: &Path) -> PathBuf {
         state_dir.join("trims.json")
     }
 
-    /// Reads the file; without one there are none.
+    /// Reads the file. If it does not exist, there are no trims.
     ///
     /// # Errors
     /// If it can't be read, or holds something else.
@@ -37,10 +37,10 @@ impl Trims {
         }
     }
 
-    /// Writes the file anew, all of it or nothing.
+    /// Replaces the file atomically.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If the folder or the file can't be written.
     pub fn save(&self, path: &Path) -> io::Result<()> {
         if let Some(folder) = path.parent() {
             fs::create_dir_all(folder)?;
@@ -49,7 +49,7 @@ impl Trims {
         let written = fs::write(&part, serde_json::to_vec_pretty(&self.0)?)
             .and_then(|()| fs::rename(&part, path));
         if written.is_err() {
-            // The first error is the one to tell.
+            // Only the first error is reported.
             let _ = fs::remove_file(&part);
         }
         written
@@ -60,12 +60,12 @@ impl Trims {
         self.0.get(output).copied()
     }
 
-    /// The same in nanoseconds.
+    /// An output's trim in nanoseconds, if it has one.
     pub fn ns(&self, output: &str) -> Option<i64> {
         self.ms(output).map(|ms| (ms * 1e6).round() as i64)
     }
 
-    /// Gives an output a trim, or takes it away.
+    /// Sets or removes an output's trim.
     pub fn set(&mut self, output: &str, ms: Option<f64>) {
         match ms {
             Some(ms) => drop(self.0.insert(output.to_owned(), ms)),

@@ -1,9 +1,8 @@
 //! The virtual device: a sound card in software, paced by a clock of its own.
 //!
-//! Its clock takes frames when they are due, as a card's DMA does: what was not there by then is
-//! silence, and an underrun. It does so in turns, so it may come late; but then it takes what has
-//! become due meanwhile, which is what the player had put there before. When the whole process was
-//! stopped, what is missing is silence, and the clock has gone on.
+//! It consumes frames when they are due, as a card's DMA does. A frame that is missing by then is silence, and an underrun. The
+//! device runs periodically, so it may wake late. It then consumes all frames that have become due, which the player had written
+//! ahead. If the whole process was stopped, the clock has run on, and the missing frames are silence.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,20 +14,19 @@ use super::spec::VirtualSpec;
 use super::wav::Recorder;
 use super::{AudioError, periodic};
 
-/// Frames a second: as most cards.
+/// The default sample rate, which is that of most cards.
 pub const VIRTUAL_RATE: u32 = 48_000;
-/// Frames that it takes at a time at [`VIRTUAL_RATE`]: 21.3 ms, as we ask of cards.
+/// The period in frames at [`VIRTUAL_RATE`]: 21.3 ms, the same as is requested from cards.
 const PERIOD: u64 = 1024;
 /// The lowest rate that a sink can ask for.
 const RATE_MIN: u32 = 8_000;
 
-/// Who listens to a virtual device. It is told of each of its frames once and in order, as soon as the frame is
-/// taken, which is about a period after its instant; it must not keep the device waiting.
+/// A consumer of a virtual device's output. It gets each frame once and in order, as soon as the device has consumed it, which is
+/// about a period after the frame's instant. It must not block the device.
 pub trait Sink: Send {
-    /// Interleaved stereo at [`Sink::rate`], of which the first frame begins to sound at this instant of
-    /// CLOCK_MONOTONIC.
+    /// Receives interleaved stereo at [`Sink::rate`]. The first frame begins to sound at `at_mono_ns` on CLOCK_MONOTONIC.
     fn take(&mut self, first_frame: u64, at_mono_ns: i64, sound: &[f32]);
-    /// Frames that passed without sound while the device stood still.
+    /// Reports frames that passed without audio while the device was stalled.
     fn silence(&mut self, first_frame: u64, frames: u64);
     /// The device's sample rate, from 8,000 to [`VIRTUAL_RATE`]. A lower one costs less CPU time.
     fn rate(&self) -> u32 {
@@ -46,14 +44,14 @@ pub struct VirtualDevice {
     _turns: Box<dyn Pacer>,
 }
 
-/// When its frames sound.
+/// The clock of a virtual device, which says when each frame sounds.
 #[derive(Clone, Copy, Debug)]
 pub struct DeviceTime {
     /// CLOCK_MONOTONIC at frame 0.
     pub start_ns: i64,
-    /// Nominal frames a second.
+    /// The nominal sample rate.
     pub rate: u32,
-    /// By how much it runs faster than that.
+    /// How much faster than nominal the device runs.
     pub drift_ppm: f64,
 }
 
@@ -74,7 +72,7 @@ impl DeviceTime {
 }
 
 impl VirtualDevice {
-    /// Starts it. What it takes goes to the recording, if there is to be one, and to `sink`.
+    /// Starts the device. Its output goes to `sink`, and to the recording if `spec` asks for one.
     pub fn start(
         world: &World,
         spec: &VirtualSpec,
@@ -109,12 +107,12 @@ struct Card {
 }
 
 impl Card {
-    /// Frames that it takes at a time.
+    /// The period: how many frames the device consumes at a time.
     fn period(&self) -> u64 {
         PERIOD * u64::from(self.time.rate) / u64::from(VIRTUAL_RATE)
     }
 
-    /// Takes what is due; how long until there is more.
+    /// Consumes the frames that are due, and returns the time until the next period is due.
     fn turn(&mut self) -> Duration {
         self.take_due(self.machine.mono_ns());
         let wait_ns =
@@ -122,10 +120,10 @@ impl Card {
         Duration::from_nanos(u64::try_from(wait_ns).unwrap_or(0).max(1))
     }
 
-    /// Takes what has become due until `now_ns`.
+    /// Consumes the frames that are due by `now_ns`.
     fn take_due(&mut self, now_ns: i64) {
         let due = self.time.frame_at(now_ns);
-        // After a standstill of over a second, all that the player had put there has sounded.
+        // After a stall of over a second, everything that the player had written ahead has sounded.
         let second = u64::from(self.time.rate);
         let stood = due.saturating_sub(self.feed.next_frame()) > second;
         let until = if stood { self.feed.next_frame() + second } else { due };
@@ -161,7 +159,7 @@ mod tests {
     use super::*;
     use crate::ring::ring;
 
-    /// The frames that a sink was told of.
+    /// The ranges of frames that a sink received.
     #[derive(Clone, Default)]
     struct Heard(Arc<Mutex<Vec<(u64, u64)>>>);
 
@@ -193,13 +191,13 @@ mod tests {
         card.take_due(time.ns_at(3 * PERIOD) + 1);
         assert_eq!(card.feed.next_frame(), 3 * PERIOD);
         assert_eq!(line.missing(), 3 * PERIOD);
-        // Stopped for ten seconds: its clock went on.
+        // The process was stopped for ten seconds, and the device's clock ran on.
         card.take_due(time.ns_at(480_000) + 1);
         assert_eq!(card.feed.next_frame(), 480_000);
         assert_eq!(line.missing(), 480_000);
         let stamps: Vec<_> = std::iter::from_fn(|| line.stamp()).collect();
         assert!(stamps.iter().all(|stamp| stamp.at_ns == time.ns_at(stamp.frame)));
-        // Who listens was told of every frame, in order.
+        // The sink received every frame, in order.
         let heard = heard.0.lock().expect("nobody panicked");
         let end = heard.iter().try_fold(0, |next, (first, end)| (*first == next).then_some(*end));
         assert_eq!(end, Some(480_000));

@@ -1,9 +1,8 @@
 //! The recording of a virtual device: every frame of its clock as 16-bit WAV, and an index of when
 //! frames sounded.
 //!
-//! A thread of its own writes, so that a slow disk does not make the device late. The header is
-//! put right after each write: a killed player leaves a readable file. The index never speaks of
-//! frames that are not in the file yet.
+//! A separate thread writes, so that a slow disk does not make the device late. The header is updated after each write, so a
+//! killed player leaves a readable file. The index never refers to frames that are not in the file yet.
 
 use std::fs::File;
 use std::io::{self, Seek, SeekFrom, Write};
@@ -19,16 +18,16 @@ use super::AudioError;
 use super::ring::CHANNELS;
 use super::virtual_device::{DeviceTime, Sink};
 
-/// Frames that may wait for the disk: 10 s.
+/// How many seconds of audio may wait for the disk.
 const WAITING_SECS: usize = 10;
 const GAPS_WAITING: usize = 1024;
 const WRITE_EVERY: Duration = Duration::from_millis(50);
-/// Entries of the index a second.
+/// The number of index entries for each second of audio.
 const INDEX_PER_SECOND: u64 = 20;
 const HEADER_BYTES: u64 = 44;
 const FRAME_BYTES: u64 = 2 * CHANNELS as u64;
 
-/// Where the device puts its frames. Never waits.
+/// The sink that records a device's frames. It never blocks.
 pub struct Recorder {
     frames: Producer<[i16; CHANNELS]>,
     gaps: Producer<Gap>,
@@ -37,7 +36,7 @@ pub struct Recorder {
     writer: Option<JoinHandle<()>>,
 }
 
-/// Frames that got nothing.
+/// A run of frames without audio.
 #[derive(Clone, Copy)]
 struct Gap {
     at: u64,
@@ -45,7 +44,7 @@ struct Gap {
 }
 
 impl Recorder {
-    /// Begins the file at `path` and its index anew.
+    /// Creates or truncates the file at `path` and its index, and starts the writer thread.
     pub fn create(path: &Path, time: DeviceTime) -> Result<Self, AudioError> {
         let files = Files::create(path, time)?;
         let (frames, from_frames) = RingBuffer::new(WAITING_SECS * time.rate as usize);
@@ -65,12 +64,11 @@ impl Sink for Recorder {
     fn take(&mut self, first_frame: u64, _at_mono_ns: i64, sound: &[f32]) {
         let frames = (sound.len() / CHANNELS) as u64;
         if (self.frames.slots() as u64) < frames {
-            // The disk has stood still for many seconds. The recording keeps its time, with
-            // silence.
+            // The disk has stalled for many seconds. Record silence, so that the recording keeps its timing.
             return self.silence(first_frame, frames);
         }
         for frame in sound.chunks_exact(CHANNELS) {
-            // There is room: it was asked for.
+            // This can't fail, because the free slots were checked above.
             let _ = self.frames.push([sample(frame[0]), sample(frame[1])]);
         }
         self.next += frames;
@@ -88,7 +86,7 @@ impl Drop for Recorder {
         self.done.store(true, Ordering::Release);
         if let Some(writer) = self.writer.take() {
             writer.thread().unpark();
-            // It ends when it has written what waits.
+            // The thread ends once it has written all queued frames.
             let _ = writer.join();
         }
     }
@@ -150,14 +148,14 @@ impl Files {
         Ok(files)
     }
 
-    /// Writes what waits.
+    /// Writes the queued frames and gaps.
     fn drain(
         &mut self,
         frames: &mut Consumer<[i16; CHANNELS]>,
         gaps: &mut Consumer<Gap>,
     ) -> io::Result<()> {
         loop {
-            // In this order: a gap before these frames was announced before them.
+            // Count the frames first: any gap that precedes them was queued before them, and so is seen below.
             let waiting = frames.slots();
             let gap = gaps.peek().ok().copied();
             if let Some(gap) = gap.filter(|gap| gap.at == self.frame) {

@@ -20,10 +20,10 @@ use super::Listener;
 use super::retry::Retrying;
 use crate::error::call_error::CallError;
 
-/// Devices that come and go cause no more reports than this.
+/// The least time between two reports that changes of the devices cause.
 const REPORT_PAUSE: Duration = Duration::from_millis(100);
 const REFUSED_PAUSE: Duration = Duration::from_secs(3);
-/// Outcomes that are kept, to answer a repeated change.
+/// How many outcomes are kept to answer a repeated change.
 const REMEMBERED_MAX: usize = 256;
 const ERROR_CHARS_MAX: usize = 300;
 
@@ -54,7 +54,7 @@ impl BridgeLink {
         Self { bridge, world, nodes, template, applied: VecDeque::new() }
     }
 
-    /// Reports until it is dropped. `refusal` says why the cluster takes no reports, while it takes none.
+    /// Reports until the future is dropped. While the cluster refuses the reports, `refusal` holds the reason.
     pub async fn run(&mut self, refusal: watch::Sender<Option<String>>) -> Infallible {
         let mut status = self.bridge.status();
         let mut outcomes = Vec::new();
@@ -82,7 +82,7 @@ impl BridgeLink {
         }
     }
 
-    /// Leaves the list. It tries for as long as it is awaited.
+    /// Removes the bridge from the cluster's list. It retries for as long as it is awaited.
     pub async fn leave(&self) {
         // If this is refused, the leader drops the bridge within seconds.
         let _ = self.send(wire::BridgeReport { leaving: true, ..self.template.clone() }).await;
@@ -163,7 +163,7 @@ pub(crate) fn device_to_wire(device: &Device) -> wire::BridgeDevice {
 
 /// As many devices as fit into `space` bytes. Those that are on are the last to be left out.
 fn fitting(mut devices: Vec<wire::BridgeDevice>, space: usize) -> Vec<wire::BridgeDevice> {
-    // With its tag and length.
+    // The size includes the field's tag and length.
     let size = |device: &wire::BridgeDevice| device.encoded_len() + 3;
     let mut total: usize = devices.iter().map(size).sum();
     while total > space {

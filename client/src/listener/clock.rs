@@ -1,9 +1,9 @@
-//! Shared time, as a listener knows it.
+//! A listener's estimate of shared time.
 //!
-//! Two nodes are asked, each on a connection that carries nothing else, so that a probe never queues behind a song: the
-//! source often, and a spare now and then. The source is the home node if that is an edge, and otherwise the leader.
-//! What is published is a map from this machine's raw clock to shared time that bends but never steps
-//! while something sounds (`jam_proto::sync::slew`).
+//! Two nodes are probed: the source often, and a spare now and then. Each has a connection that carries nothing else, so a probe
+//! never queues behind a song. The source is the home node if that is an edge, and otherwise the leader. The result is published
+//! as a map from this machine's raw clock to shared time. While audio is playing, the map slews and never steps
+//! (`jam_proto::sync::slew`).
 //!
 //! All of it runs on a thread of its own: decoding or drawing must not delay a time stamp.
 
@@ -27,21 +27,21 @@ use crate::net::news::Reporter;
 
 pub use commits::{BEHIND_MAX, Commits};
 
-/// What keeping time needs, and where it shows.
+/// The inputs and outputs of the clock.
 pub struct ClockConfig {
-    /// Whom to ask.
+    /// The nodes that can be probed.
     pub nodes: Arc<NodeDirectory>,
-    /// Only nodes of this cluster count.
+    /// The cluster's id. Nodes of other clusters are ignored.
     pub cluster: Vec<u8>,
     /// Where shared time is published.
     pub view: Arc<ArcSwapOption<ClockView>>,
-    /// Something sounds: no steps.
+    /// Whether audio is playing. The published time does not step while it is.
     pub sounding: Arc<AtomicBool>,
-    /// What the source is told of this listener, about once a second.
+    /// The listener's report, which is sent to the source about once a second.
     pub report: watch::Receiver<Option<ListenerReport>>,
-    /// Where it is noted how far leaders say that the log is committed.
+    /// Receives the commit indexes that leaders report.
     pub commits: Arc<Commits>,
-    /// Who hears of new leaders.
+    /// Receives news of leader changes.
     pub reporter: Reporter,
 }
 
@@ -59,7 +59,7 @@ impl Clock {
         let (tell, stopped) = oneshot::channel();
         let task = async move {
             task::run(config, until).await;
-            // Nobody has to wait for it.
+            // The receiver is gone if the clock was only dropped.
             let _ = tell.send(());
         };
         world
@@ -68,11 +68,11 @@ impl Clock {
         Ok(Self { stop, stopped })
     }
 
-    /// Ends all exchanges, by which the leader learns that this listener has left, and waits until they are over.
-    /// Whoever only drops the clock does not wait.
+    /// Closes all probe streams, from which the leader learns that this listener has left, and waits for that. Dropping the clock
+    /// does the same without waiting.
     pub async fn stop(self) {
         drop(self.stop);
-        // If it broke, it is over as well.
+        // An error means that the task panicked, so it has ended too.
         let _ = self.stopped.await;
     }
 }

@@ -1,11 +1,11 @@
-//! Follows a room: a follower of the log without a vote.
+//! Follows a room, like a non-voting follower of the log.
 //!
-//! Folds the committed events with the very code that the nodes apply them with, from whichever node answers.
-//! Losing the connection changes nothing that is heard: the room that is known stays, and following goes on where it
-//! was, for ever if need be.
+//! It gets the committed events from whichever node answers, and applies them with the same code as the nodes do. Losing the
+//! connection does not affect playback: the known room stays, and the follower retries without limit and resumes where it
+//! stopped.
 //!
-//! A node that is cut off from the leader, or that is late with what the leader committed, is left for one that is up to date. The
-//! old stream stays until the new one has begun; where no node is better, it stays altogether.
+//! If the node is cut off from the leader, or lags behind the leader's commits, the follower switches to one that is up to date.
+//! The old stream stays open until the new one has begun, and is kept if no node is better.
 
 mod freshness;
 mod search;
@@ -37,31 +37,31 @@ use freshness::Leaving;
 use search::{Ended, Search, Watch, ended};
 pub use way::Way;
 
-/// Nodes send a mark about each second; one that is silent for so long is stopped or cut off.
+/// Nodes send a progress mark about once a second. One that is silent for this long is stopped or cut off.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(4);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
-/// How often it is asked whether the node is up to date.
+/// How often the follower checks whether the node is up to date.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The refusals that no accident causes.
+/// The refusals that are never transient, and so end the follower.
 const FINAL: [ErrorCode; 3] = [ErrorCode::LoggedOut, ErrorCode::NotMember, ErrorCode::RoomClosed];
 
-/// Which room is followed, and where it shows.
+/// The inputs and outputs of a follower.
 pub struct FollowConfig {
-    /// Whom to ask.
+    /// The nodes that can be asked.
     pub nodes: Arc<NodeDirectory>,
-    /// Of the cluster that the room is in; empty: not known yet.
+    /// The id of the room's cluster. It is empty if it is not known yet.
     pub cluster: Vec<u8>,
-    /// The room.
+    /// The room's code.
     pub code: RoomCode,
     /// Where the room is published.
     pub room: Arc<ArcSwapOption<Room>>,
-    /// Where it is published who sends the room.
+    /// Where the node that sends the room is published.
     pub followed: Arc<ArcSwapOption<Followed>>,
-    /// What leaders named as committed: a node that is late with it is left.
+    /// The commit indexes that leaders reported. A node that lags behind them is left.
     pub commits: Arc<Commits>,
-    /// Where it is noted how long news are on their way.
+    /// Receives the measured network delay of the room's stream.
     pub way: Arc<Way>,
-    /// Who hears of it.
+    /// Receives news of the room and of the connection.
     pub reporter: Reporter,
 }
 
@@ -70,27 +70,27 @@ pub struct FollowConfig {
 pub struct Followed {
     /// Its `--id`.
     pub node: u64,
-    /// Why the room may be old, if so.
+    /// Why the room may be out of date, if it may be.
     pub outdated: Option<Outdated>,
 }
 
 /// The room as committed so far, kept up to date.
 pub struct Follower {
     config: FollowConfig,
-    /// What is known does not fit on what came: start over from a snapshot.
+    /// Whether the next watch must start from a snapshot, because the received events could not be applied.
     start_over: bool,
     was_following: bool,
-    /// It was told that no node is better than the one that is followed.
+    /// Whether it has been reported that the followed node is outdated and no other is better.
     stays: bool,
 }
 
 impl Follower {
-    /// Follows a room once it runs.
+    /// Creates a follower, which does nothing until [`Self::run`] is awaited.
     pub fn new(config: FollowConfig) -> Self {
         Self { config, start_over: false, was_following: false, stays: false }
     }
 
-    /// Follows for ever. Ends only if the nodes refuse before the room was ever known, or for good.
+    /// Follows the room. Returns only if the nodes refuse it before it was ever received, or refuse it permanently.
     pub async fn run(mut self) -> Failure {
         let mut backoff = Backoff::default();
         loop {
@@ -137,7 +137,7 @@ impl Follower {
         }
     }
 
-    /// Follows until a stream ends, from one node or from better ones.
+    /// Follows until the current stream ends, and switches to a better node when needed.
     async fn follow(&mut self, mut watch: Watch) -> Ended {
         self.greet(&watch);
         let mut heard = Instant::now();
@@ -153,7 +153,7 @@ impl Follower {
                 }
             };
             tokio::select! {
-                // Messages first: what came while this process stood still is not silence.
+                // Messages go first, so that a stall of this process is not mistaken for the node's silence.
                 biased;
                 message = watch.stream.message() => {
                     let message = match message {
@@ -194,8 +194,8 @@ impl Follower {
         }
     }
 
-    /// A stream begins after there was none. The room counts as followed once something of it is known: a node may greet
-    /// and then have to wait.
+    /// Starts to use a stream after there was none. The room counts as followed only once some of it is known, because a node may
+    /// send its hello and then have to wait.
     fn greet(&mut self, watch: &Watch) {
         self.config.cluster.clone_from(&watch.cluster);
         self.config.nodes.set_home(watch.address.clone(), watch.client.clone());
@@ -207,7 +207,7 @@ impl Follower {
         }
     }
 
-    /// Publishes who sends the room, and whether that may be old.
+    /// Publishes which node sends the room, and returns why the room may be out of date, if it may be.
     fn look(&mut self, watch: &Watch, now: Instant) -> Option<Outdated> {
         let outdated = watch.freshness.outdated(self.config.commits.due(now));
         let followed = Followed { node: watch.node, outdated };
@@ -220,7 +220,7 @@ impl Follower {
         outdated
     }
 
-    /// Takes the result of a search. Returns the node that sends the room from now on, if it is another one.
+    /// Handles the result of a search. Returns the new watch if the follower switches nodes.
     fn choose(&mut self, from: &Watch, found: Option<Watch>) -> Option<Watch> {
         let outdated = self.look(from, Instant::now());
         let Some(to) = found else {
@@ -232,7 +232,7 @@ impl Follower {
             (Some(why), _) => changed(why),
             (None, Some(Departure::Slow)) => changed(Outdated::Lags),
             (None, Some(Departure::Return)) => News::Following { node: to.node, again: true },
-            // It has caught up meanwhile.
+            // The current node has caught up meanwhile.
             (None, None) => return None,
         });
         self.config.nodes.shun(&from.address);
@@ -242,14 +242,14 @@ impl Follower {
         Some(to)
     }
 
-    /// No node is better than the one that is followed.
+    /// Reports, once, that the followed node is outdated and no other is better.
     fn stay(&mut self, watch: &Watch, why: Outdated) {
         if !std::mem::replace(&mut self.stays, true) {
             self.config.reporter.tell(News::Outdated { node: watch.node, why });
         }
     }
 
-    /// Takes one message in; an error ends the stream.
+    /// Handles one message. An error ends the stream.
     fn take(&mut self, message: wire::WatchMessage, watch: &mut Watch) -> Result<(), String> {
         match message.kind {
             Some(Kind::Snapshot(snapshot)) => self.replace(&snapshot),
@@ -286,14 +286,14 @@ impl Follower {
         Ok(())
     }
 
-    /// All the events of one log entry, which `node` sent, become visible together.
+    /// Applies the events of one log entry, which `node` sent. They become visible together.
     fn fold(&mut self, events: &[wire::Event], node: u64) -> Result<(), String> {
         let known = self.config.room.load_full();
         let mut room: Option<Room> = known.as_deref().cloned();
         let mut folded = Vec::with_capacity(events.len());
         for event in events {
             let event = Event::from_wire(event)
-                // It may be of a newer release. A snapshot has what it did.
+                // The event may come from a newer release. A snapshot contains its effect.
                 .inspect_err(|_| self.start_over = true)
                 .map_err(|error| format!("an event is invalid: {error}"))?;
             match &mut room {

@@ -1,4 +1,4 @@
-//! Tells the cluster what a listener has really heard, about once a song, and keeps it until that is acknowledged.
+//! Reports to the cluster what a listener has really heard, about once a song, and retries until that is acknowledged.
 
 use std::time::Duration;
 
@@ -13,24 +13,24 @@ use super::retry::Retrying;
 use super::{Listener, ListenerSnapshot};
 use crate::audio::PlayerState;
 
-/// Looks that are further apart say nothing of the time between them: the process was stopped.
+/// Snapshots that are further apart say nothing about the time between them, because the process was stopped.
 const LOOK_GAP_MAX: Flicks = Flicks::from_secs(3);
 /// The most listening time that a crash can lose.
 const HOLD_MAX: Duration = Duration::from_secs(300);
-/// While another device may have heard the rest of the 30 s.
+/// How long spans are held while another device may have heard the rest of the 30 s after which a play counts.
 const HOLD_SHARED: Duration = Duration::from_secs(3);
 /// A room's listeners all reach 30 s at once, so they spread their calls.
 const SPREAD_MS: u64 = 1_000;
-/// Spans that are kept while no node answers.
+/// The most spans that are kept while no node answers.
 const UNSENT_MAX: usize = 10_000;
 
-/// Call [`PlayReporter::step`] at least once a second.
+/// Collects and reports what was heard. Call [`PlayReporter::step`] at least once a second.
 #[derive(Default)]
 pub struct PlayReporter {
     unsent: Vec<wire::HeardSpan>,
     due: Option<Instant>,
     sending: JoinSet<()>,
-    /// The last look, if the player was audible then, and its total of silence in ns.
+    /// The time of the last snapshot and the player's total silence in ns, if the player was audible then.
     audible: Option<(SharedTime, i64)>,
     /// The last entry, and how many ms of it were heard here.
     current: (u64, i64),
@@ -39,7 +39,7 @@ pub struct PlayReporter {
 }
 
 impl PlayReporter {
-    /// Notes what was audible since the last look, and sends a batch if one is due.
+    /// Records what was audible since the last snapshot, and sends a batch if one is due.
     pub fn step(&mut self, listener: &Listener, look: &ListenerSnapshot) {
         let status = &look.status;
         let window = listener.player.window();
@@ -91,7 +91,7 @@ impl PlayReporter {
     fn add(&mut self, span: wire::HeardSpan) {
         let before_ms = if self.current.0 == span.entry { self.current.1 } else { 0 };
         self.current = (span.entry, before_ms + span.until_ms - span.from_ms);
-        // A little more, since a node counts nothing that is ahead of its own clock.
+        // Add a margin, since a node counts nothing that is ahead of its own clock.
         let enough_ms = COUNTS_AFTER_MS as i64 + 100;
         self.send_within(match before_ms < enough_ms {
             true if self.current.1 >= enough_ms => Duration::ZERO,

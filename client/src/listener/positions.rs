@@ -19,10 +19,11 @@ use crate::audio::PlayerState;
 const REPORT_INTERVAL: Duration = Duration::from_secs(15);
 /// An older report is dropped, since another device may have gone on meanwhile.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(60);
-/// An entry may play so far before the leader seeks it to its saved position, which must not be overwritten.
+/// Positions below this are not reported. An entry may play this far before the leader seeks to its saved position, which must
+/// not be overwritten.
 const BEFORE_RESUME: Flicks = Flicks::from_secs(2);
 
-/// Call [`PositionReporter::step`] at least once a second.
+/// Reports the position in an episode. Call [`PositionReporter::step`] at least once a second.
 #[derive(Default)]
 pub(crate) struct PositionReporter {
     heard: Option<Heard>,
@@ -34,7 +35,7 @@ struct Heard {
     entry: Entry,
     position: Flicks,
     reported: Instant,
-    /// In ms. The first report starts the task.
+    /// Passes positions in ms to the sending task, which the first report starts.
     reports: Option<watch::Sender<u32>>,
 }
 

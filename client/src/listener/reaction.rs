@@ -1,17 +1,17 @@
 //! Which song people mean when they skip one.
 //!
-//! A skip by someone else may be heard a tenth of a second before one's own key. Nobody hears a song and leaves it in that time:
-//! the key was for the song before. So two people who skip the same song skip one.
+//! Someone else's skip may take effect a tenth of a second before this user presses the key. Nobody decides against a song in
+//! that time, so the key press was meant for the previous song. Thus two people who skip the same song cause only one skip.
 
 use jam_proto::event::Entry;
 use jam_proto::room::{Action, Room};
 use jam_proto::time::{Flicks, SharedTime};
 
-/// What a person takes from hearing something to pressing a key. Simple reactions take about 220 ms, and 384 ms where one has to
-/// recognise something first (Laming 1968, in R. J. Kosinski, "A Literature Review on Reaction Time").
+/// The time that a person takes from hearing something to pressing a key. Simple reactions take about 220 ms, and 384 ms if
+/// something must be recognised first (Laming 1968, in R. J. Kosinski, "A Literature Review on Reaction Time").
 const REACTION: Flicks = Flicks::from_millis(300);
 
-/// The song that `user` means who skips at `now`; `None`: nothing is current.
+/// The song that `user` means by a skip at `now`, or `None` if no song is current.
 pub fn meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<Entry> {
     let skipped =
         room.last_action().filter(|last| last.what == Action::Skipped && last.by.name() != user);

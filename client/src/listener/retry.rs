@@ -1,4 +1,4 @@
-//! Calls that may be repeated, made at one node after another until one answers.
+//! Retries idempotent calls at one node after another until one answers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::error::call_error::CallError;
 use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
 
-/// Longer than a node holds a watch, and short enough to find another node before a speaker counts as dead.
+/// This is longer than a node holds a watch, and short enough to find another node before a speaker counts as dead.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3_500);
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_secs(1);

@@ -23,7 +23,7 @@ use handoff::{Handoff, Ready, Request};
 
 /// How often a speaker that wants the sound checks whether its player is ready.
 const READY_POLL: Duration = Duration::from_millis(10);
-/// After the list was refused, as it is until a cluster's upgrade is complete.
+/// The pause after the cluster has refused the speaker list, as it does until its upgrade is complete.
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 
 /// `jam host` resumes the music this soon after its start, when the speaker that had the sound may not be listed yet.
@@ -33,25 +33,26 @@ const RESUME_WITHIN: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Start {
-    /// At once, whatever the others do.
+    /// It plays at once, whatever the other speakers do.
     Sounding,
-    /// Silent until it is asked.
+    /// It is silent until it is asked to play.
     Silent,
-    /// It sounds if no other speaker does.
+    /// It plays if no other speaker does.
     IfAlone,
-    /// It takes the sound when it is ready.
+    /// It takes over playback when it is ready.
     Taking {
-        /// The others go on.
+        /// Whether the other speakers keep playing.
         also: bool,
     },
-    /// Silent, like a speaker that has handed the sound over. It takes it if its owner later starts the music and no other has it.
+    /// It is silent, like a speaker that has handed playback over. It takes over if its owner later starts the music and no other
+    /// speaker plays.
     Remote,
 }
 
-/// What was asked, or `None` for a watch, and the answer.
+/// A finished call: the request, or `None` for a watch, and its result.
 type Answer = (Option<Request>, Result<wire::SpeakerList, CallError>);
 
-/// Call [`Speaker::step`] after each [`Speaker::changed`], and whenever the listener has news.
+/// A listener's role as a speaker. Call [`Speaker::step`] after each [`Speaker::changed`], and whenever the listener has news.
 pub struct Speaker {
     handoff: Handoff,
     nodes: Retrying,
@@ -59,11 +60,11 @@ pub struct Speaker {
     call: JoinSet<Answer>,
     answers: Vec<Answer>,
     waiting: VecDeque<Request>,
-    /// As the player has it.
+    /// The level that was last applied to the player.
     level: Level,
     start: Start,
     was_listed: bool,
-    /// Something was asked of it since the last step.
+    /// Whether a command was given since the last step.
     has_input: bool,
     was_playing: bool,
     rests_until: Instant,
@@ -71,7 +72,8 @@ pub struct Speaker {
 }
 
 impl Speaker {
-    /// For a listener that was just started, with that volume. `id` is random. An empty `name` stands for that of the login.
+    /// Creates the speaker of a listener that was just started with `volume`. `id` must be random. An empty `name` stands for the
+    /// name of the login.
     pub fn new(listener: &Listener, id: u64, name: &str, volume: u8, start: Start) -> Self {
         let mut handoff = Handoff::new(wire::AttachSpeakerRequest {
             speaker: format!("{id:016x}"),
@@ -117,7 +119,7 @@ impl Speaker {
         }
     }
 
-    /// Applies what has come to the player, and starts the next calls.
+    /// Applies the received replies to the player, and starts the next calls.
     ///
     /// # Errors
     /// A request was refused. The speaker goes on.
@@ -166,7 +168,7 @@ impl Speaker {
         &self.handoff.own.speaker
     }
 
-    /// The account's speakers, as last heard.
+    /// The last received list of the account's speakers.
     pub fn list(&self) -> &wire::SpeakerList {
         &self.handoff.list
     }
@@ -226,7 +228,7 @@ impl Speaker {
         self.handoff.levels.insert(id, level);
     }
 
-    /// Leaves the list. It tries for as long as it is awaited.
+    /// Removes the speaker from the list. It retries for as long as it is awaited.
     pub async fn detach(self) {
         let Self { handoff, nodes, watch, call, .. } = self;
         drop((watch, call));
@@ -248,7 +250,7 @@ impl Speaker {
             self.handoff.wish = Some(false);
         }
         let last = look.room.as_ref().and_then(|room| room.last_action());
-        // Another speaker's hand-off may have started it, and the room's event can overtake the list.
+        // Another speaker's hand-off may have started the music, and the room's event can overtake the list.
         let is_resuming = self.start == Start::Remote && self.started.elapsed() < RESUME_WITHIN;
         if began
             && self.start != Start::Silent

@@ -1,4 +1,4 @@
-//! One piece of sound at a time: what is due at the playhead, at the rate that keeps it in step.
+//! Renders one block at a time: what is due at the playhead, at the rate that keeps it in sync.
 
 use jam_proto::room::Room;
 use jam_proto::sync::Steering;
@@ -50,7 +50,7 @@ impl Renderer {
         let audio = &mut block.audio[..frames * CHANNELS];
         let is_whole = self.mixer.render(audio, &due, self.playhead, step);
         let state = match due.state {
-            // What was promised to be here may be gone, or damaged.
+            // Audio that the source reported as available may be gone or damaged.
             PlayerState::Playing if voiced && is_whole => PlayerState::Playing,
             PlayerState::Playing if self.sounded => PlayerState::Starved,
             PlayerState::Playing => PlayerState::Joining,
@@ -65,14 +65,13 @@ impl Renderer {
         self.playhead = self.playhead.after(frames as f64 * step);
         self.last_dt_s = frames as f64 / f64::from(self.rate);
         self.last_ppm = ppm;
-        // In silence there is nothing that could be heard to move.
+        // During silence the playhead can be realigned inaudibly.
         self.aligned = voiced;
         self.sounded |= voiced;
         piece
     }
 
-    /// By how much faster than nominal the device's frames have to be played by what is known of
-    /// its clock and of shared time.
+    /// How much faster than nominal the song must be played, according to the estimates of the device's clock and of shared time.
     fn estimated_ppm(&self, view: &ClockView, sounds: SharedTime) -> f64 {
         let second = self.shared_at(view, self.written + u64::from(self.rate)).since(sounds);
         (second.0 as f64 / FLICKS_PER_SECOND as f64 - 1.0) * 1e6

@@ -1,4 +1,4 @@
-//! Sound that was rendered already, and is no longer due: it is written again, as often as the room changes.
+//! Replaces audio that was already rendered but is no longer due, as often as the room changes.
 
 use jam_proto::room::Room;
 
@@ -7,15 +7,15 @@ use crate::due::Due;
 use crate::history::RenderedBlock;
 use crate::{ClockView, PlayerState};
 
-/// New sound takes the place of the old as soon as there is so much of it. The rest follows in the next turn: whoever
-/// drags a seek bar has changed the room again by then.
+/// New audio replaces the old as soon as this much of it is rendered. The rest follows in the next turn, because a user who drags
+/// a seek bar will have changed the room again by then.
 const FIRST_MS: u64 = 100;
-/// On a busy machine the device may come to a place before there is new sound for it. Then a later one is tried, so
-/// often in all.
+/// On a busy machine the device may reach a frame before the new audio for it is ready. The replacement is then retried at a
+/// later frame, up to this many attempts in all.
 const TRIES: u32 = 3;
 
 impl Renderer {
-    /// Replaces what was rendered but is no longer due, or can be better now. Returns whether there was any.
+    /// Replaces rendered audio that is no longer due, or whose song has become available. Returns whether there was any.
     pub(super) fn revise(&mut self, room: &Room, view: &ClockView, now_ns: i64) -> bool {
         let changed = std::mem::take(&mut self.room_changed);
         let realign = std::mem::take(&mut self.new_epoch);
@@ -23,7 +23,7 @@ impl Renderer {
             self.aligned &= !realign;
             return false;
         };
-        // The change may come right before the end of what was rendered, and the old sound fades out behind it.
+        // The change may come right before the end of the rendered audio, so the fade-out may need audio beyond that end.
         let beyond = self.mixer.go_on();
         for tries_left in (0..TRIES).rev() {
             let old = self.history.take_back(frame);
@@ -59,7 +59,7 @@ impl Renderer {
             let (due, until) = Due::at(room, self.shared_at(view, frame));
             self.resumes_at = until.filter(|_| due.state == PlayerState::Paused);
         }
-        // In one epoch the time line goes on; a new one has to be found on the clock.
+        // Within an epoch the timeline continues. In a new one the playhead must be set from the clock.
         self.aligned = !realign && playhead.is_some();
         self.playhead = playhead.unwrap_or(self.playhead);
         while self.written < frame + self.frames_in(FIRST_MS) {
@@ -69,7 +69,7 @@ impl Renderer {
         playhead.is_some()
     }
 
-    /// The first frame that can still be changed and has to be.
+    /// The first frame that is wrong and can still be changed.
     fn first_wrong(&self, room: &Room, changed: bool, realign: bool, now_ns: i64) -> Option<u64> {
         let reachable = self.reachable();
         let wrong = |piece: &RenderedBlock| {

@@ -25,7 +25,7 @@ use crate::{ClockStanding, SongFiles};
 const DEVICE_RATE: u32 = 48_000;
 const PERIOD: usize = 512;
 
-/// A song that is known at every moment: two sines, softly begun and ended.
+/// A test signal that can be computed at any instant: two sines, with a short fade at both ends.
 fn song_at(entry: &Entry, seconds: f64) -> f64 {
     let length = entry.length().as_secs_f64();
     if !(0.0..length).contains(&seconds) {
@@ -37,7 +37,7 @@ fn song_at(entry: &Entry, seconds: f64) -> f64 {
     edge * (0.5 * (turn * low).sin() + 0.3 * (turn * low * 1.618).cos())
 }
 
-/// Writes a song in mono, told by its seconds.
+/// Writes a mono WAV file. `sound` gives the sample at a time in seconds.
 fn write_wav(path: &Path, sample_rate: u32, frames: u64, sound: impl Fn(f64) -> f64) {
     let spec = hound::WavSpec {
         channels: 1,
@@ -64,7 +64,7 @@ struct Sim {
     knows_time: bool,
     device_rate: u32,
     device_ppm: f64,
-    /// True shared second of the device's frame 0.
+    /// The true shared time of the device's frame 0, in seconds.
     began: f64,
     renderer: Renderer,
     feed: RingReader,
@@ -116,7 +116,7 @@ impl Sim {
         }
     }
 
-    /// Puts a song in the queue, whose file is still to be brought.
+    /// Puts a song in the queue, without creating its file.
     fn add(&mut self, frames: u64, sample_rate: u32) -> Entry {
         self.add_with(Gain(0), frames, sample_rate)
     }
@@ -229,8 +229,7 @@ fn a_song_sounds_when_it_is_due_on_any_card() {
     for (ppm, rate) in [(0.0, 48_000), (80.0, 44_100), (-60.0, 44_100), (80.0, 96_000)] {
         let mut sim = Sim::new(ppm, &[(rate, 8.0)]);
         sim.run_until(8.0);
-        // It starts where it is due; what the first stamp can't tell of the card's drift is
-        // steered out.
+        // The song starts on time, and the controller removes the drift that the first stamp can't reveal.
         assert!(
             sim.worst(1.0, 3.0, &[]) < 4.0 * CLOSE,
             "{ppm} {rate}: {}",
@@ -276,7 +275,7 @@ fn commands_take_effect_at_their_frame() {
 fn a_late_command_replaces_what_was_rendered() {
     let mut sim = Sim::new(0.0, &[(44_100, 9.0), (48_000, 9.0)]);
     sim.run_until(2.0);
-    // It took effect before it was heard of.
+    // The event took effect before it arrived.
     sim.event(1.9, EventKind::Skipped { entry: EntryId(1) });
     sim.publish();
     sim.run_until(2.05);

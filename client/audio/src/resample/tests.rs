@@ -27,7 +27,7 @@ impl Input for Tone {
 const RATES: [(u32, u32); 5] =
     [(44_100, 48_000), (48_000, 48_000), (96_000, 48_000), (8_000, 44_100), (192_000, 44_100)];
 
-/// What a tone is off by after resampling, steered to and fro as a player does: decibels below it.
+/// The error of a resampled tone, in dB relative to the tone, while the step varies as it does in a player.
 fn off_db(in_rate: u32, out_rate: u32, hz: f64) -> f64 {
     let mut resampler = Resampler::new(in_rate, out_rate);
     let mut tone = Tone::new(hz, in_rate);
@@ -61,7 +61,7 @@ fn what_is_heard_passes_unchanged() {
 
 #[test]
 fn what_can_not_be_represented_does_not_pass() {
-    // These would come back as 8 to 21.5 kHz.
+    // These would alias to between 8 and 21.5 kHz.
     for hz in [26_500.0, 30_000.0, 40_000.0] {
         let mut resampler = Resampler::new(96_000, 48_000);
         resampler.begin(resampler.preroll() as f64, 2.0);

@@ -41,7 +41,7 @@ fn late_sound_is_dropped_to_the_frame() {
 fn sound_is_replaced_again_and_again() {
     let (mut line, mut feed) = ring(48_000, 1.0);
     line.push(&block(0, 8, 0.1));
-    // Each time from an earlier or a later frame on, and never is anything left of what was there behind it.
+    // The replacements start at earlier and at later frames, and none leaves old audio after its end.
     assert!(line.replace([block(4, 2, 0.2), block(6, 1, 0.3)].iter(), false));
     assert!(line.replace([block(5, 4, 0.4)].iter(), false));
     assert!(line.replace([block(2, 2, 0.5)].iter(), false));
@@ -95,7 +95,7 @@ fn a_device_that_takes_its_frames_meanwhile_changes_at_the_replaced_one() {
         }
         heard
     });
-    // From which frame on there was what.
+    // The first frame and the sample value of each successful replacement.
     let mut replaced = vec![(0, 1.0)];
     while !device.is_finished() {
         let value = replaced.len() as f32 + 1.0;

@@ -1,4 +1,4 @@
-//! How far the cluster had committed its log, by the leader's word: what a watch is held against.
+//! The commit indexes that the leader reported, by which a lagging watch is detected.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -6,24 +6,24 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A node gets this long to send on what is committed. An idle node tells each second how far it is, so less would
-/// call healthy nodes late.
+/// How long a node may take to forward a committed entry. An idle node reports its progress once a second, so a shorter limit
+/// would make healthy nodes seem late.
 pub const BEHIND_MAX: Duration = Duration::from_secs(2);
 
-/// The log indexes that leaders named lately. The clock notes them, whoever follows the room asks.
+/// The commit indexes that leaders reported recently. The clock records them, and the room's follower reads them.
 #[derive(Debug, Default)]
 pub struct Commits(Mutex<Named>);
 
 #[derive(Debug, Default)]
 struct Named {
-    /// The last one that is old enough.
+    /// The latest index that was reported at least [`BEHIND_MAX`] ago.
     due: u64,
-    /// Those that are not yet, in order.
+    /// The more recent indexes, in order, with the times of their reports.
     young: VecDeque<(Instant, u64)>,
 }
 
 impl Commits {
-    /// The leader named `index` as its commit index at `at`; 0: it named none.
+    /// Records that the leader reported `index` as its commit index at `at`. An index of 0 means that it reported none.
     pub fn name(&self, index: u64, at: Instant) {
         let mut named = self.lock();
         let last = named.young.back().map_or(named.due, |(_, last)| *last);
@@ -32,7 +32,7 @@ impl Commits {
         }
     }
 
-    /// The log index that a watch must have reached by `now`; 0: none was named for long enough.
+    /// The log index that a watch must have reached by `now`, or 0 if no report is old enough.
     pub fn due(&self, now: Instant) -> u64 {
         let mut named = self.lock();
         while let Some((at, index)) = named.young.front().copied()
@@ -63,7 +63,7 @@ mod tests {
         commits.name(7, start);
         commits.name(7, after(500));
         commits.name(9, after(1000));
-        // An answer that was on its way for longer than the next one.
+        // This reply was overtaken by a later one.
         commits.name(8, after(1100));
         assert_eq!(commits.due(after(1999)), 0);
         assert_eq!(commits.due(after(2000)), 7);

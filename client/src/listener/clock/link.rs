@@ -1,4 +1,4 @@
-//! One node's clock: a connection that carries probes and nothing else.
+//! The link to one node's clock: a connection that carries only probes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,17 +19,17 @@ use crate::net::connection::nodes::NodeDirectory;
 
 /// Probes have their own timeouts, and need no pings.
 const PROBES: Options = Options { keep_alive: None, ..OPTIONS };
-/// The source is told of this listener no more often.
+/// The least time between two reports to the source.
 const REPORT_PAUSE: Duration = Duration::from_millis(700);
 /// While connections keep failing, the least time between two of them grows to this.
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 /// A connection that lasted this long resets the backoff. An answered probe does not: the report after it may be refused.
 const STABLE_AFTER: Duration = Duration::from_secs(5);
 
-/// What one link brought.
+/// The result of one burst of probes on a link.
 pub(super) struct Answer {
     pub link: LinkId,
-    /// `Err`: the node does not answer.
+    /// The burst, or the reason why the node did not answer.
     pub burst: Result<Burst, String>,
 }
 
@@ -44,7 +44,7 @@ pub(super) struct Link {
 }
 
 impl Link {
-    /// Probes until the task has gone.
+    /// Probes until the clock task has ended.
     pub async fn run(mut self) {
         let mut backoff = Backoff::default();
         loop {
@@ -67,7 +67,7 @@ impl Link {
         }
     }
 
-    /// As long as the connection lasts; `Ok`: the task has gone.
+    /// Connects, and probes until the connection fails. Returns `Ok` if the clock task has ended.
     async fn connected(&mut self) -> Result<(), String> {
         let mut exchange = self.open().await?;
         let mut reported = None;
@@ -109,18 +109,18 @@ impl Link {
         }
     }
 
-    /// False: the task has gone.
+    /// Sends a result to the clock task. Returns `false` if that task has ended.
     async fn tell(&self, burst: Result<Burst, String>) -> bool {
         self.answers.send(Answer { link: self.id, burst }).await.is_ok()
     }
 
-    /// Rests, or until the policy change; false: the task has gone.
+    /// Sleeps until `until`, or until the policy changes. Returns `false` if the clock task has ended.
     async fn rest_until(&mut self, until: Instant) -> bool {
         tokio::select! {
             () = sleep_until(until) => true,
             changed = self.policy.changed() => {
                 if changed.is_ok() {
-                    // Orders come in small flurries while a leader changes.
+                    // The policy changes several times in quick succession during a leader change.
                     sleep(Duration::from_millis(1)).await;
                 }
                 changed.is_ok()

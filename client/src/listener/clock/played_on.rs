@@ -16,7 +16,7 @@ struct Count {
 }
 
 impl PlayedOn {
-    /// To be called several times a second.
+    /// Adds the time since the last tick if audio is playing. Call this several times a second.
     pub fn tick(&self, raw_ns: i64, is_sounding: bool) {
         let mut count = self.lock();
         let passed_ns = raw_ns - std::mem::replace(&mut count.ticked_ns, raw_ns);
@@ -25,7 +25,7 @@ impl PlayedOn {
         }
     }
 
-    /// The cluster has a leader, which knows how far the room is.
+    /// Resets the count. Call this when the cluster has a leader, which knows the room's position.
     pub fn reset(&self) {
         self.lock().played_ns = 0;
     }

@@ -31,7 +31,7 @@ use edge_time::EdgeTime;
 use links::Links;
 use unheard::LeaderSilence;
 
-/// How often the published map is steered: well within the second that it fades errors over.
+/// How often the published map is steered. This is well within the second over which it slews out errors.
 const TICK: Duration = Duration::from_millis(200);
 
 /// Keeps time until the other end of `until` is dropped.
@@ -58,7 +58,7 @@ struct ClockTask {
     config: ClockConfig,
     machine: Arc<dyn Clock>,
     follower: ClockFollower,
-    /// What all links are to do.
+    /// The probe policy that all links follow.
     policy: watch::Sender<ProbePolicy>,
     links: Links,
     choice: Choice,
@@ -171,7 +171,7 @@ impl ClockTask {
         self.silence.answered(address, last, Instant::now());
         nodes.note_reply(address, last);
         self.config.commits.name(last.commit_index, Instant::now());
-        // To the clock follower, the chosen edge is the leader, and no other node's word deposes it.
+        // The clock follower treats the chosen edge as the leader, and no reply from another node deposes it.
         if place::is_edge(last.node) && self.choice.edge.as_ref() == Some(address) {
             last.leads = true;
             if let Some(news) = self.edge_time.observe(last, raw_ns) {
@@ -215,7 +215,7 @@ impl ClockTask {
         }
     }
 
-    /// Edges do not lead, so changes that involve one are no news.
+    /// Reports a leader change, unless it involves an edge, since edges do not lead.
     fn tell(&self, change: LeaderChange) {
         let nodes = match change {
             LeaderChange::Answers(source) => [source.node; 2],
@@ -251,8 +251,7 @@ impl ClockTask {
         }
     }
 
-    /// The raw clock stands still while the machine sleeps, and all that was known is worth nothing afterwards: it
-    /// begins anew.
+    /// Starts over after a suspend. The raw clock stops during one, which invalidates all earlier measurements.
     fn notice_sleep(&mut self) {
         let slept_ns = slept_ns(self.machine.as_ref());
         if differ(slept_ns, self.slept_ns) {

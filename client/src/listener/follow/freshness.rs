@@ -7,32 +7,32 @@ use tokio::time::Instant;
 
 use crate::net::news::Outdated;
 
-/// Whoever follows a node that turned stale waits up to so long before it leaves, so that a crowd does not leave at once.
+/// A listener whose node has become outdated waits up to this long before it leaves, so that not all listeners leave at once.
 const LEAVE_WITHIN: Duration = Duration::from_secs(1);
-/// While no other node is better, they are asked again after at most so long.
+/// The longest backoff between two searches while no other node is better.
 const ASK_AGAIN_MAX: Duration = Duration::from_secs(4);
 
-/// What a node said of how far it is.
+/// What a node has reported about its progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Freshness {
-    /// It hears no live leader.
+    /// Whether the node is out of contact with a live leader.
     pub stale: bool,
-    /// Log index up to which it has sent everything; `None`: it is of a build that does not say.
+    /// The log index up to which the node has sent everything. `None` if its release does not report that.
     pub reached: Option<u64>,
 }
 
 impl Freshness {
-    /// By the first message of a stream.
+    /// Reads the freshness from the first message of a stream.
     pub fn of_hello(stale_ms: Option<u64>, applied: u64) -> Self {
         Self { stale: stale_ms.is_some(), reached: (applied > 0).then_some(applied) }
     }
 
-    /// It has sent all up to `index`.
+    /// Records that the node has sent everything up to `index`.
     pub fn reach(&mut self, index: u64) {
         self.reached = self.reached.map(|reached| reached.max(index));
     }
 
-    /// Why it may be old, if so; `due`: the log index that it must have reached by now.
+    /// Why the node is outdated, if it is. `due` is the log index that it must have reached by now.
     pub fn outdated(&self, due: u64) -> Option<Outdated> {
         if self.stale {
             Some(Outdated::CutOff)
@@ -44,7 +44,7 @@ impl Freshness {
     }
 }
 
-/// When to look for another node.
+/// Schedules the searches for another node.
 #[derive(Debug, Default)]
 pub(super) struct Leaving {
     next: Option<Instant>,
@@ -52,7 +52,7 @@ pub(super) struct Leaving {
 }
 
 impl Leaving {
-    /// A look at `now`; `jitter`: from 0 to 1. True: it is time to look for another node.
+    /// Whether it is time to search for another node. `jitter` is from 0 to 1.
     pub fn is_due(&mut self, outdated: bool, now: Instant, jitter: f64) -> bool {
         if !outdated {
             *self = Self::default();
@@ -101,7 +101,7 @@ mod tests {
         assert!(!leaving.is_due(true, after(1499), 0.0), "not at once again");
         let asked = (1500..60_000).filter(|ms| leaving.is_due(true, after(*ms), 0.0)).count();
         assert!((10..30).contains(&asked), "{asked}");
-        // It is well again: the next time begins anew.
+        // The node has recovered, so the schedule starts over.
         assert!(!leaving.is_due(false, after(60_000), 0.0));
         assert!(!leaving.is_due(true, after(60_001), 1.0));
         assert!(leaving.is_due(true, after(61_001), 0.0));

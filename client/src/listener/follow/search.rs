@@ -24,12 +24,12 @@ use crate::net::news::Outdated;
 
 /// The room's stream shows whether the node is alive, so pings are rare.
 const HOME: Options = Options { keep_alive: Some(KeepAlive::millis(15_000, 4000)), ..OPTIONS };
-/// Once a node has answered that is not up to date, the others get so long to be better.
+/// After an outdated node has answered, the search waits this long for a better one.
 const BETTER_NODE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A node may wait this long for a room that was made a moment ago elsewhere.
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// A node's stream of a room's events, once it has greeted.
+/// A node's stream of a room's events, after its hello.
 pub(super) struct Watch {
     pub address: Address,
     pub client: NodeClient,
@@ -39,24 +39,24 @@ pub(super) struct Watch {
     pub stream: Streaming<wire::WatchMessage>,
 }
 
-/// Why there is no stream, or no more.
+/// Why a stream ended or could not be opened.
 pub(super) enum Ended {
-    /// Try another node.
+    /// The node failed, so another one should be tried.
     Lost(String),
-    /// There is no such room, or we are not wanted.
+    /// The room does not exist, or access to it was denied.
     Refused(Failure),
 }
 
-/// What is looked for.
+/// A search for a node that sends the room.
 pub(super) struct Search {
     pub nodes: Arc<NodeDirectory>,
     pub commits: Arc<Commits>,
-    /// What every node is asked.
+    /// The request that is sent to every node.
     pub request: wire::WatchRequest,
 }
 
 impl Search {
-    /// The first node that is up to date. If none is: one that answers at all.
+    /// Returns the first node that is up to date, or else one that answers at all.
     pub async fn any(self) -> Result<Watch, Ended> {
         let (found, rest) = self.among(self.nodes.best_first(), BETTER_NODE_TIMEOUT).await;
         match (found, rest) {
@@ -76,7 +76,7 @@ impl Search {
         self.among(order, FIRST_ANSWER_TIMEOUT).await.0
     }
 
-    /// Asks them one after the other, a little apart. Ends `patience` after the first one that is not up to date.
+    /// Asks the nodes in order, with staggered starts. Gives up `patience` after the first answer from an outdated node.
     async fn among(&self, order: Vec<Address>, patience: Duration) -> (Option<Watch>, Rest) {
         let mut rest = Rest::default();
         let mut until: Option<Instant> = None;
@@ -159,7 +159,7 @@ impl Rest {
     }
 }
 
-/// What a stream's end means.
+/// Classifies the error that ended a stream.
 pub(super) fn ended(status: &tonic::Status) -> Ended {
     let error = CallError::of(status);
     match error.kind() {

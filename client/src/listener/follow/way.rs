@@ -1,4 +1,4 @@
-//! How long news of the room are on their way, by the marks that nodes send while nothing happens.
+//! Measures the network delay of the room's stream, from the progress marks that nodes send while nothing happens.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -10,38 +10,38 @@ use jam_world::Clock;
 
 use crate::audio::ClockView;
 
-/// From a node to this listener. The follower notes it, whoever reports asks.
+/// The one-way delay from a node to this listener. The follower measures it, and the listener's report uses it.
 #[derive(Debug)]
 pub struct Way {
     machine: Arc<dyn Clock>,
     view: Arc<ArcSwapOption<ClockView>>,
-    /// Negative: not known.
+    /// The delay, or a negative number if it is unknown.
     ns: AtomicI64,
 }
 
 impl Way {
-    /// By the shared time of `view`.
+    /// Creates a meter that takes shared time from `view`.
     pub fn new(machine: Arc<dyn Clock>, view: Arc<ArcSwapOption<ClockView>>) -> Self {
         Self { machine, view, ns: AtomicI64::new(-1) }
     }
 
-    /// How long it takes, ns, if that is known.
+    /// The delay in ns, if it is known.
     pub fn ns(&self) -> Option<i64> {
         Some(self.ns.load(Ordering::Relaxed)).filter(|ns| *ns >= 0)
     }
 
-    /// How long it is until an instant; 0 if that is over, or the time is not known.
+    /// The time until `due`. It is zero if that has passed, or if shared time is unknown.
     pub(super) fn until(&self, due: SharedTime) -> Duration {
         let now = self.view.load_full().map_or(due, |view| view.map.at(self.machine.raw_ns()));
         Duration::from_nanos(due.since(now).as_nanos().max(0).unsigned_abs())
     }
 
-    /// A mark came in that was sent at `sent`; at 0: the node does not say when.
+    /// Records a progress mark that was sent at `sent`. A value of 0 means that the node does not report the time.
     pub(super) fn mark(&self, sent: i64) {
         let Some(view) = self.view.load_full().filter(|_| sent != 0) else { return };
         let now = view.map.at(self.machine.raw_ns());
         let took_ns = now.since(SharedTime(sent)).as_nanos().max(0);
-        // A slow one counts at once, and fades over the next ones, of which one comes each second.
+        // A peak counts at once, and decays over the following marks, which arrive once a second.
         let before_ns = self.ns().unwrap_or(0);
         self.ns.store(took_ns.max(before_ns - before_ns / 8), Ordering::Relaxed);
     }

@@ -1,4 +1,5 @@
-//! What a speaker makes of the replicated list, and what it asks for next. No I/O and no clock.
+//! A speaker's state machine for hand-offs: it reads the replicated speaker list and decides on the next request. It has no I/O
+//! and no clock.
 //!
 //! The new speaker chooses the instant of a hand-off and opens its own gate before it tells the cluster. The old one closes only
 //! on what was committed. So a late or lost message makes both sound, never neither.
@@ -10,7 +11,7 @@ use jam_proto::wire::v1 as wire;
 
 use crate::audio::Window;
 
-/// For the commit, and for busy machines.
+/// The part of a hand-off's lead that allows for the commit and for busy machines.
 const MARGIN_MS: u32 = 100;
 const LEAD_MS_MAX: u32 = 3_000;
 
@@ -24,24 +25,24 @@ pub(super) enum Request {
     Take(wire::TakeSoundRequest),
     Adjust(wire::AdjustSpeakerRequest),
     Send(wire::SendSoundRequest),
-    /// The music has begun. Reads the newest list, to take the sound if nobody has it.
+    /// Sent when the music has started. It reads the newest list, so that this speaker can take over if no other one plays.
     Volunteer,
 }
 
-/// Of a player whose clock, output and song are ready.
+/// The timing of a player whose clock, output and song are ready.
 #[derive(Clone, Copy)]
 pub(super) struct Ready {
     pub now: SharedTime,
-    /// A round trip to the leader, and the way to the output.
+    /// A round trip to the leader plus the output delay.
     pub delay_ms: u32,
 }
 
 pub(super) struct Handoff {
-    /// Who it is, and what it was when it was last listed.
+    /// This speaker's identity, and its state when it was last listed.
     pub own: wire::AttachSpeakerRequest,
     pub list: wire::SpeakerList,
     pub window: Window,
-    /// It takes the sound once it is ready; true: beside the others.
+    /// Set if the speaker is to take the sound once it is ready. `true` means that the other speakers keep playing.
     pub wish: Option<bool>,
     /// Volumes that were set here and are not confirmed, by speaker.
     pub levels: BTreeMap<String, Level>,
@@ -77,7 +78,7 @@ impl Handoff {
         self.levels.get(id).copied().unwrap_or((volume.min(100) as u8, muted))
     }
 
-    /// Takes a list. `now` is `None` while the time is unknown, when nothing sounds anyway.
+    /// Applies a received list. `now` is `None` while the time is unknown, when nothing sounds anyway.
     pub fn hear(&mut self, list: wire::SpeakerList, now: Option<SharedTime>) {
         if list.revision < self.list.revision {
             return;
@@ -105,7 +106,7 @@ impl Handoff {
         }
     }
 
-    /// The call to make now. The one before it must be [settled](Self::settle).
+    /// The call to make now. The previous one must have been [settled](Self::settle).
     pub fn next(&mut self, ready: Option<Ready>) -> Option<Request> {
         let Some(listed) = self.listed() else {
             self.own.sounds = self.window.is_open();
@@ -126,7 +127,7 @@ impl Handoff {
         })
     }
 
-    /// A call was answered or refused.
+    /// Records that a call was answered or refused.
     pub fn settle(&mut self, request: &Request, is_refused: bool) {
         match request {
             Request::Take(_) if is_refused => self.taking = None,

@@ -5,11 +5,11 @@ use std::sync::Mutex;
 use super::*;
 use crate::{SampleSource, SongSource};
 
-/// As far ahead as changes are announced where everybody is near.
+/// The lead of a change when all listeners are nearby, in seconds.
 const LEAD: f64 = 0.06;
 
 impl Sim {
-    /// Somebody presses a key now, and everybody hears of it at once.
+    /// Simulates a key press whose event arrives at once. Returns when it takes effect.
     fn press(&mut self, kind: EventKind) -> f64 {
         let takes_effect = self.sounds(self.feed.next_frame()) + LEAD;
         self.event(takes_effect, kind);
@@ -24,7 +24,7 @@ impl Sim {
     }
 }
 
-/// Each change takes effect at its frame, whatever was pressed before, and no frame of what was left sounds behind it.
+/// Asserts that each change takes effect at its frame, whatever came before, and that no old audio sounds after it.
 fn assert_followed(sim: &Sim, changes: &[f64]) {
     let first = changes[0];
     let last = changes[changes.len() - 1];
@@ -73,7 +73,7 @@ fn a_change_within_a_piece_begins_at_its_frame() {
     let mut sim = Sim::new(0.0, &[(44_100, 60.0)]);
     sim.run_until(3.0);
     let mut changes = Vec::new();
-    // Its place in a block of 128 frames is another one each time.
+    // Each change falls on a different offset in a block of 128 frames.
     for step in 0..40 {
         changes.push(sim.seek(10_000 + 1001 * step));
         sim.run_until(3.0 + 0.1237 * (step + 1) as f64);
@@ -94,13 +94,13 @@ fn a_change_where_rendered_sound_ends_does_not_click() {
     }
 }
 
-/// While it is read for the first time after `slow_from`, the device goes on.
+/// A slow decoder: during a read, the device consumes the periods that `busy` asks for.
 struct SlowSound {
     sound: Box<dyn SampleSource>,
     busy: Arc<Mutex<Busy>>,
 }
 
-/// The device while the player is busy, and for how many of its periods it shall be.
+/// The device while the player is busy, and how many periods it is to consume meanwhile.
 struct Busy {
     feed: Option<RingReader>,
     periods: u32,
@@ -159,7 +159,7 @@ fn a_device_that_is_quicker_than_the_player_plays_on_until_there_is_new_sound() 
     let songs = SlowSongs(sim.songs.clone(), busy.clone());
     sim.renderer.mixer.library = Library::new(Arc::new(songs), true, true);
     sim.run_until(3.0);
-    // It took effect already, and while its first sound is decoded the device takes three periods of the old.
+    // The seek has already taken effect. While its first audio is decoded, the device consumes three periods of the old audio.
     sim.event(3.0, EventKind::Sought { entry: EntryId(1), position: Flicks::from_secs(9) });
     sim.publish();
     let (_, spare) = ring(DEVICE_RATE, 1.0);

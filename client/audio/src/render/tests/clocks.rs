@@ -1,4 +1,4 @@
-//! Shared time is corrected, jumps, or begins anew.
+//! Corrections and jumps of shared time, and new clock epochs.
 
 use super::*;
 
@@ -10,7 +10,7 @@ fn a_small_correction_of_the_clock_is_not_heard() {
     sim.run_until(12.0);
     assert!(sim.steepest(1.0, 12.0) < 0.05, "{}", sim.steepest(1.0, 12.0));
     assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (0, 0));
-    // 1 ms ahead, but for what is not steered out yet: below 0.1 ms.
+    // The audio is 1 ms ahead, apart from a remaining error of less than 0.1 ms.
     let ahead = |sim: &Sim| {
         let late = sim.heard.iter().filter(|(at, _)| *at > 11.0);
         late.map(|(at, heard)| (f64::from(*heard) - sim.due(at + 0.001)).abs()).fold(0.0, f64::max)

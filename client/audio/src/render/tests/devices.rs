@@ -1,10 +1,10 @@
-//! Devices that differ, are pulled out and come back, and machines that sleep.
+//! Devices with different rates, devices that are unplugged and return, and machines that suspend.
 
 use super::*;
 use crate::Silence;
 
 impl Sim {
-    /// Another device, from now on.
+    /// Switches to another device.
     fn plug(&mut self, rate: u32, ppm: f64) {
         let now = self.sounds(self.feed.next_frame());
         let (line, feed) = ring(rate, 1.0);
@@ -12,7 +12,7 @@ impl Sim {
         self.renderer.attach(line, rate, 0);
     }
 
-    /// Whether nothing sounds from one second to another.
+    /// Whether the output was silent between two times in seconds.
     fn is_silent(&self, from: f64, to: f64) -> bool {
         self.heard.iter().filter(|(at, _)| (from..to).contains(at)).all(|(_, heard)| *heard == 0.0)
     }
@@ -47,7 +47,7 @@ fn another_device_goes_on_where_the_song_is_by_then() {
     let pulled = sim.sounds(sim.feed.next_frame());
     sim.plug(44_100, -90.0);
     sim.run_until(9.0);
-    // It is heard within a tenth of a second, and what the first stamp can't tell of its drift is steered out.
+    // Audio returns within a tenth of a second, and the controller removes the drift that the first stamp can't reveal.
     assert!(sim.worst(pulled + 0.1, pulled + 3.0, &[]) < 4.0 * CLOSE);
     assert!(sim.worst(pulled + 3.0, 9.0, &[]) < CLOSE, "{}", sim.worst(pulled + 3.0, 9.0, &[]));
     // The silence in between is counted once.
@@ -92,10 +92,10 @@ fn every_silence_is_counted_whatever_causes_it() {
     let mut sim = Sim::new(0.0, &[(44_100, 30.0)]);
     sim.run_until(3.0);
     assert_eq!(sim.renderer.silence(), Silence::default(), "the start is none");
-    // The device goes on alone.
+    // The device runs on while the player is stalled.
     sim.feed.skip_to(sim.feed.next_frame() + u64::from(DEVICE_RATE) / 2);
     sim.run_until(6.0);
-    // Nobody knows the time.
+    // Shared time is unknown.
     sim.knows_time = false;
     sim.run_until(7.0);
     sim.knows_time = true;

@@ -1,9 +1,9 @@
-//! Songs of which less is here than was promised.
+//! Songs that lack frames which their source reported as available.
 
 use super::*;
 use crate::{SampleSource, SongSource};
 
-/// Says that all is here, and then a part of each song is not.
+/// Reports every song as complete, although a part of each is missing.
 struct Holed {
     files: Arc<SongFiles>,
     hole: std::ops::Range<u64>,

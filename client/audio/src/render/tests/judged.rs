@@ -1,7 +1,7 @@
-//! Real songs, played one after the other, and judged by the ear that judges recordings: it knows each of them, and hears nothing wrong.
+//! Plays real songs in sequence and checks the output with `jam_ear`, which must recognize each song and find no fault.
 //!
-//! Both are tried here. A player that broke off at a seam would be heard; a judge that took a fade, a loop or a filter's ringing for a fault would
-//! cry wolf.
+//! This tests both sides. It fails if the player breaks off at a seam, and also if the checker mistakes a fade, a loop or a
+//! filter's ringing for a fault.
 
 use std::path::PathBuf;
 
@@ -11,7 +11,7 @@ use super::*;
 
 const BEGIN_S: f64 = 1.0;
 
-/// What is heard of these songs on a card that is `ppm` off.
+/// Plays these songs on a card that drifts by `ppm`, and analyzes the output.
 fn heard(paths: &[PathBuf], ppm: f64) -> Heard {
     let mut sim = Sim::empty(ppm);
     let mut until = BEGIN_S + 0.5;
@@ -35,7 +35,7 @@ fn heard(paths: &[PathBuf], ppm: f64) -> Heard {
     listen(&reference, Recording::from_parts(DEVICE_RATE, samples, index))
 }
 
-/// As nodes measure it.
+/// The song's loudness gain, measured as a node does it.
 fn gain(path: &Path) -> Gain {
     let source = jam_media::file(path).expect("a file");
     let info = jam_media::inspect(source, jam_media::Limits { secs_max: 3600 }).expect("a song");

@@ -1,29 +1,29 @@
-//! Seams of real files: a sweep is cut in two and comes out whole.
+//! Gapless playback of real files: a sweep that is cut in two must come out whole.
 
 use std::path::PathBuf;
 use std::process::Command;
 
 use super::*;
 
-/// Where it is cut: at a whole frame of each rate, and at no codec's packet's end.
+/// The cut falls on a whole frame at every rate, and on no codec's packet boundary.
 const CUT_S: f64 = 301.0 / 150.0;
 const LENGTH_S: f64 = 4.5;
 /// The room plays from this shared second on.
 const BEGIN_S: f64 = 1.0;
 
-/// From 300 Hz on, an octave a second.
+/// A sweep that starts at 300 Hz and rises by an octave a second.
 fn sweep(seconds: f64) -> f64 {
     let turns = 300.0 * seconds.exp2() / std::f64::consts::LN_2;
     0.5 * (std::f64::consts::TAU * turns).sin()
 }
 
-/// How a half is made.
+/// How one half of the sweep is encoded.
 #[derive(Clone, Copy)]
 struct Format {
     name: &'static str,
     rate: u32,
     encoder: &'static [&'static str],
-    /// How far it may be off at most beside the seam, and as a root of mean squares.
+    /// The allowed errors: the peak near the seam, and the RMS elsewhere.
     edge: f64,
     rms: f64,
 }
@@ -39,7 +39,7 @@ const fn format(
 }
 
 impl Format {
-    /// Encodes the sweep from one second to another.
+    /// Encodes the part of the sweep between two times in seconds.
     fn encode(self, folder: &Path, from_s: f64, to_s: f64) -> (PathBuf, u64) {
         let raw = folder.join(format!("{from_s}.raw.wav"));
         let frames = ((to_s - from_s) * f64::from(self.rate)).round() as u64;
@@ -68,7 +68,7 @@ const FLAC: Format = format("a.flac", 44_100, &[], 0.002, 0.001);
 const FLAC_96: Format = format("b.flac", 96_000, &[], 0.002, 0.001);
 const ALAC: Format = format("alac.m4a", 44_100, &["-c:a", "alac"], 0.002, 0.001);
 const MP3: Format = format("a.mp3", 44_100, &["-b", "256"], 0.1, 0.01);
-/// The encoder begins a tone so: what ffmpeg decodes of the second half alone is off by 0.116 at its start.
+/// The encoder distorts the onset of a tone: when ffmpeg decodes the second half alone, its start is off by 0.116.
 const AAC: Format = format("aac.m4a", 44_100, &["-c:a", "aac", "-b:a", "192k"], 0.15, 0.01);
 const VORBIS: Format = format("a.ogg", 44_100, &["-c:a", "libvorbis", "-q:a", "8"], 0.1, 0.01);
 const OPUS: Format = format("a.opus", 48_000, &["-c:a", "libopus", "-b:a", "160k"], 0.1, 0.01);
@@ -91,7 +91,7 @@ fn played(first: Format, second: Format) -> Sim {
     sim
 }
 
-/// What a listener hears, less the sweep, within `from..to` seconds of it: the highest, and the root of mean squares.
+/// The peak and the RMS of the difference between the output and the sweep, within `from..to` seconds of the sweep.
 fn error(sim: &Sim, from: f64, to: f64) -> (f64, f64) {
     let part = sim.heard.iter().filter(|(at, _)| (from..to).contains(&(at - BEGIN_S)));
     let errors = part.map(|(at, heard)| (f64::from(*heard) - sweep(at - BEGIN_S)).abs());
@@ -115,14 +115,14 @@ fn a_sweep_that_was_cut_in_two_comes_out_whole() {
     for (first, second) in same.into_iter().chain(across) {
         let sim = played(first, second);
         let name = format!("{} at {}, {} at {}", first.name, first.rate, second.name, second.rate);
-        // A frame too many or too few is off by 0.1 at the seam, and by ever more up to the end.
+        // One frame too many or too few causes an error of 0.1 at the seam, which grows towards the end.
         let (_, before) = error(&sim, 0.5, CUT_S - 0.02);
         let (_, after) = error(&sim, CUT_S + 0.02, LENGTH_S - 0.02);
         let (seam, _) = error(&sim, CUT_S - 0.02, CUT_S + 0.02);
         assert!(before < first.rms, "{name}: {before} before the seam");
         assert!(after < second.rms, "{name}: {after} after the seam");
         assert!(seam < first.edge.max(second.edge), "{name}: {seam} at the seam");
-        // And it ends where it should.
+        // The sweep also ends on time.
         let beyond = sim.heard.iter().filter(|(at, _)| *at > BEGIN_S + LENGTH_S + 0.02);
         assert!(beyond.clone().all(|(_, heard)| *heard == 0.0), "{name}");
         assert!(beyond.count() > 10_000);

@@ -13,7 +13,7 @@ const ASK_ALL_AFTER: Duration = Duration::from_millis(500);
 
 #[derive(Default)]
 pub(super) struct Choice {
-    /// The edge whose time is to be used. `None`: the leader's.
+    /// The edge whose time is to be used, or `None` to use the leader's.
     pub edge: Option<Address>,
     spare: Option<Address>,
     /// An edge that suits better than the home node, and is probed until the listener can return to it.
@@ -23,7 +23,7 @@ pub(super) struct Choice {
 
 /// What the choice depends on.
 pub(super) struct Situation<'a> {
-    /// Best first.
+    /// The known nodes, best first.
     pub nodes: &'a [Ranked],
     /// The node whose time is used, if it answers.
     pub source: Option<&'a Ranked>,
@@ -33,7 +33,7 @@ pub(super) struct Situation<'a> {
 }
 
 impl Choice {
-    /// The addresses to probe.
+    /// Updates the choice, and returns the addresses to probe.
     pub fn update(&mut self, situation: &Situation<'_>) -> BTreeSet<Address> {
         let &Situation { nodes, source, leader, has_time } = situation;
         let Some(home) = nodes.first() else { return BTreeSet::new() };

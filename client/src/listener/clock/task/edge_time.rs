@@ -1,4 +1,4 @@
-//! What time from an edge lacks: the edge's own distance from the leader, and the leader's name.
+//! Supplies what the time from an edge lacks: the edge's own error against the leader, and the leader's id.
 
 use std::collections::VecDeque;
 
@@ -22,7 +22,7 @@ pub(super) struct EdgeTime {
 }
 
 impl EdgeTime {
-    /// Takes a reply of the edge that is the source. Returns news of another leader.
+    /// Records a reply from the edge that is the source. Returns news if the term or the epoch has changed.
     pub fn observe(&mut self, reply: &TimeReply, raw_ns: i64) -> Option<News> {
         let &TimeReply { leader, term, epoch, error_bound_ns, .. } = reply;
         self.bounds.retain(|(at_ns, _)| raw_ns - at_ns < WINDOW_NS);

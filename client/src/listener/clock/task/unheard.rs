@@ -1,4 +1,4 @@
-//! Notices that no leader is heard for longer than an election takes, and says which address of whom does not answer.
+//! Detects that no leader has answered for longer than an election takes, and reports which nodes and addresses do not answer.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,14 +10,14 @@ use tokio::time::Instant;
 
 use crate::net::news::Unheard;
 
-/// Elections are over sooner, and nobody has wondered yet.
+/// The silence is reported after this time. Elections take less, and users have not started to wonder yet.
 const TELL_AFTER: Duration = Duration::from_millis(1500);
-/// As long as it lasts, it is told again this often at most, when something about it has changed.
+/// While the silence lasts, it is reported again only if its cause has changed, and at most this often.
 const TELL_AGAIN_AFTER: Duration = Duration::from_secs(10);
-/// A node whose last answer is older than this does not answer.
+/// A node whose last answer is older than this counts as silent.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 
-/// What each node answered last, and since when none of them was the leader.
+/// The last result from each node, and since when no leader has answered.
 pub(super) struct LeaderSilence {
     since: Option<Instant>,
     told: Option<(Instant, Unheard)>,
@@ -38,7 +38,7 @@ impl LeaderSilence {
         }
     }
 
-    /// A node of the cluster answered.
+    /// Records a reply from a node of the cluster.
     pub fn answered(&mut self, address: &Address, reply: &TimeReply, now: Instant) {
         self.failed.remove(address);
         self.answered.insert(address.clone(), now);
@@ -47,13 +47,14 @@ impl LeaderSilence {
             leader.filter(|_| reply.leader != 0).map(|leader| (place::of(reply.leader), leader));
     }
 
-    /// A node did not.
+    /// Records that a node did not answer.
     pub fn failed(&mut self, address: &Address, why: String) {
         self.answered.remove(address);
         self.failed.insert(address.clone(), why);
     }
 
-    /// Whether the leader is heard now. If it has not been for long enough: what is to be told, for nodes at these addresses.
+    /// Records whether the leader answers now. If it has been silent for long enough, returns the diagnosis to report, which
+    /// covers the nodes in `all`.
     pub fn look(&mut self, is_heard: bool, all: &[Address], now: Instant) -> Option<Unheard> {
         if is_heard {
             (self.since, self.told) = (None, None);
@@ -122,7 +123,7 @@ mod tests {
         let at = NoAnswer { address: address(2), why: "no answer".into(), is_definite: false };
         let told = Some(Unheard::Leader { node: 2, at });
         assert_eq!(silence.look(false, &all, second(16)), told);
-        // Once is enough while nothing changes, and nothing is told of a leader that is heard.
+        // An unchanged diagnosis is not repeated, and a leader that answers is not reported.
         assert_eq!(silence.look(false, &all, second(17)), None);
         assert_eq!(silence.look(true, &all, second(18)), None);
         assert_eq!(silence.look(false, &all, second(19)), None);
