@@ -231,7 +231,7 @@ impl Listener {
     pub async fn next(&mut self, within: Duration) -> Result<Option<News>, Failure> {
         tokio::select! {
             refused = &mut self.following => Err(refused),
-            Some(news) = self.news.recv() => Ok(Some(self.pass_on(news))),
+            Some(news) = self.news.recv() => Ok(Some(self.notify_player(news))),
             () = sleep(within) => Ok(None),
         }
     }
@@ -239,7 +239,7 @@ impl Listener {
     /// Returns queued news without waiting. Once there is none, every event in [`Listener::room`] has been delivered.
     pub fn waiting_news(&mut self) -> Option<News> {
         let news = self.news.try_recv().ok()?;
-        Some(self.pass_on(news))
+        Some(self.notify_player(news))
     }
 
     /// The longest time that should pass between two calls of [`Listener::look`].
@@ -260,7 +260,7 @@ impl Listener {
         self.sounding.store(status.state == PlayerState::Playing, Ordering::Relaxed);
         if let Some(room) = &room {
             // Without a clock the room's own last instant is the best guess at what will be needed first.
-            self.want(room, now.unwrap_or_else(|| room.last_effective()));
+            self.update_wanted(room, now.unwrap_or_else(|| room.last_effective()));
         }
         let report = self.own_report(&status, clock.as_deref());
         self.report.send_replace(match &self.relay {
@@ -302,7 +302,7 @@ impl Listener {
         status
     }
 
-    fn pass_on(&self, news: News) -> News {
+    fn notify_player(&self, news: News) -> News {
         match &news {
             News::Happened(event) => self.player.changed(event.stamp),
             // Most news changes what is to be played.
@@ -311,8 +311,8 @@ impl Listener {
         news
     }
 
-    fn want(&self, room: &Room, now: SharedTime) {
-        let mut wishes: Vec<WantedTrack> = Vec::with_capacity(SONGS_AHEAD);
+    fn update_wanted(&self, room: &Room, now: SharedTime) {
+        let mut tracks: Vec<WantedTrack> = Vec::with_capacity(SONGS_AHEAD);
         let sounding = room.at(now);
         let following = room.next_after(now, SONGS_AHEAD).into_iter().map(|(_, entry)| entry);
         let current = sounding.entry.as_ref().map(|current| current.id);
@@ -321,13 +321,13 @@ impl Listener {
             let frames = entry.frames;
             let rate = entry.sample_rate;
             let frame = u64::try_from(position.as_frames(rate)).unwrap_or(0).min(frames);
-            if wishes.iter().all(|wish| wish.track != entry.track) {
-                wishes.push(WantedTrack { track: entry.track, frame, frames, rate });
+            if tracks.iter().all(|wanted| wanted.track != entry.track) {
+                tracks.push(WantedTrack { track: entry.track, frame, frames, rate });
             }
         }
         self.wanted.send_if_modified(|old| {
-            let changed = *old != wishes;
-            *old = wishes;
+            let changed = *old != tracks;
+            *old = tracks;
             changed
         });
     }

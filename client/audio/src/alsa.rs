@@ -9,7 +9,7 @@ use rustix::io::Errno;
 use rustix::stdio::dup2_stderr;
 
 /// The errors from opening an output that has no card or sound server behind it.
-const NOTHING_THERE: [Errno; 6] = [
+const NO_DEVICE_ERRORS: [Errno; 6] = [
     Errno::NOENT,
     Errno::NODEV,
     Errno::NXIO,
@@ -19,7 +19,7 @@ const NOTHING_THERE: [Errno; 6] = [
 ];
 
 /// Runs `work`, and logs what ALSA would meanwhile print to standard error on this thread. Calls must not be nested.
-pub(crate) fn without_its_prints<T>(work: impl FnOnce() -> T) -> T {
+pub(crate) fn capture_messages<T>(work: impl FnOnce() -> T) -> T {
     let printed = Output::local_error_handler();
     let done = work();
     if let Ok(printed) = printed {
@@ -39,7 +39,7 @@ pub(super) fn is_silent(pcm: &str) -> bool {
     let opened = if pcm == "jack" { without_stderr(open) } else { open() };
     match opened {
         Ok(open) => discards(&open),
-        Err(error) => NOTHING_THERE.iter().any(|errno| errno.raw_os_error() == error.errno()),
+        Err(error) => NO_DEVICE_ERRORS.iter().any(|errno| errno.raw_os_error() == error.errno()),
     }
 }
 

@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn there_and_back() {
+    fn converting_to_the_other_clock_and_back_round_trips() {
         let machine = jam_world::World::real().clock;
         let mut clocks = ClockPair::new(machine.as_ref(), || machine.raw_ns());
         clocks.update(machine.as_ref(), || machine.raw_ns());

@@ -43,7 +43,7 @@ const RATES: [u32; 2] = [48_000, 44_100];
 
 /// Lists the audible outputs of a host. `None` selects the default host.
 pub fn list_outputs(host: Option<&str>) -> Result<Vec<OutputInfo>, AudioError> {
-    alsa::without_its_prints(|| outputs_of(&*open_host(host, None)?))
+    alsa::capture_messages(|| outputs_of(&*open_host(host, None)?))
 }
 
 fn outputs_of(host: &cpal::Host) -> Result<Vec<OutputInfo>, AudioError> {
@@ -83,7 +83,7 @@ impl CpalDevice {
     ) -> Result<(Self, RingWriter), AudioError> {
         // The sound passes through threads of a server's client library, which must not wait for the processor either.
         priority::run_raised(|| {
-            alsa::without_its_prints(|| Self::open_in(machine, wanted, host, gain))
+            alsa::capture_messages(|| Self::open_in(machine, wanted, host, gain))
         })
     }
 
@@ -107,14 +107,14 @@ impl CpalDevice {
             CpalStream::start(machine.clone(), &device, config, format, gain).map_err(failed)
         };
         let is_server = is_server(&device) || pulse::is_plugin(&device);
-        let (mut stream, mut line) =
+        let (mut stream, mut writer) =
             start(if is_server { LONG_BUFFER_FRAMES } else { BUFFER_FRAMES })?;
-        if !is_server && stream.has_long_steps(&line) {
+        if !is_server && stream.has_long_steps(&writer) {
             // A card can't be opened twice.
             drop(stream);
-            (stream, line) = start(LONG_BUFFER_FRAMES).or_else(|_| start(BUFFER_FRAMES))?;
+            (stream, writer) = start(LONG_BUFFER_FRAMES).or_else(|_| start(BUFFER_FRAMES))?;
         }
-        Ok((Self { name, id, rate: stream.rate(), stream }, line))
+        Ok((Self { name, id, rate: stream.rate(), stream }, writer))
     }
 
     /// Why the stream is gone.
@@ -144,7 +144,7 @@ pub fn open_host(name: Option<&str>, output: Option<&str>) -> Result<Arc<cpal::H
 
 /// The output that `wanted` names by its id or by a part of its name; `None`: the default one.
 pub fn find(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, AudioError> {
-    alsa::without_its_prints(|| find_in(host, wanted))
+    alsa::capture_messages(|| find_in(host, wanted))
 }
 
 fn find_in(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, AudioError> {
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn every_format_holds_full_scale_and_what_is_above() {
+    fn every_format_saturates_at_full_scale() {
         let stereo = [1.0, -1.0, 1.5, -1.5];
         let mut short = [9i16; 4];
         spread(&stereo, &mut short, 2, f32::INFINITY);

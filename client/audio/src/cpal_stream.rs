@@ -47,13 +47,17 @@ impl CpalStream {
         format: SampleFormat,
         gain: f32,
     ) -> Result<(Self, RingWriter), cpal::Error> {
-        let (writer, feed) = ring(config.sample_rate, gain);
+        let (writer, reader) = ring(config.sample_rate, gain);
         let lost = Arc::new(AtomicU8::new(0));
         let stream = match format {
-            SampleFormat::F32 => build::<f32>(machine, device, config, feed, &lost, f32::INFINITY),
-            SampleFormat::I32 => build::<i32>(machine, device, config, feed, &lost, f32::INFINITY),
-            SampleFormat::I24 => build::<I24>(machine, device, config, feed, &lost, I24_MAX),
-            _ => build::<i16>(machine, device, config, feed, &lost, f32::INFINITY),
+            SampleFormat::F32 => {
+                build::<f32>(machine, device, config, reader, &lost, f32::INFINITY)
+            }
+            SampleFormat::I32 => {
+                build::<i32>(machine, device, config, reader, &lost, f32::INFINITY)
+            }
+            SampleFormat::I24 => build::<I24>(machine, device, config, reader, &lost, I24_MAX),
+            _ => build::<i16>(machine, device, config, reader, &lost, f32::INFINITY),
         }?;
         stream.play()?;
         Ok((
@@ -111,12 +115,12 @@ fn build<T: SizedSample + FromSample<f32>>(
     machine: Arc<dyn Clock>,
     device: &cpal::Device,
     config: StreamConfig,
-    mut feed: RingReader,
+    mut reader: RingReader,
     lost: &Arc<AtomicU8>,
     top: f32,
 ) -> Result<cpal::Stream, cpal::Error> {
     let channels = usize::from(config.channels);
-    let xruns = feed.xruns();
+    let xruns = reader.xruns();
     let lost = Arc::clone(lost);
     let mut stereo = [0.0; BLOCK_FRAMES * CHANNELS];
     let mut time = PlaybackTime::new();
@@ -149,10 +153,10 @@ fn build<T: SizedSample + FromSample<f32>>(
                 }
                 at_ns = limiter.filter(at_ns, length_ns);
             }
-            feed.stamp(frames, outliers.as_mut().map_or(at_ns, |it| it.filter(at_ns, length_ns)));
+            reader.stamp(frames, outliers.as_mut().map_or(at_ns, |it| it.filter(at_ns, length_ns)));
             for part in out.chunks_mut(BLOCK_FRAMES * channels) {
                 let sound = &mut stereo[..part.len() / channels * CHANNELS];
-                feed.fill(sound);
+                reader.fill(sound);
                 spread(sound, part, channels, top);
             }
         },

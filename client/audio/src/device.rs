@@ -44,13 +44,13 @@ impl Device {
             OutputSpec::Device(name) => {
                 let name = name.as_deref();
                 let host = config.host.as_deref();
-                let (device, line) = CpalDevice::open(world.clock.clone(), name, host, gain)?;
+                let (device, writer) = CpalDevice::open(world.clock.clone(), name, host, gain)?;
                 let name = device.name.clone();
                 let id = device.id.clone();
                 let rate = device.rate;
                 Ok((
                     Self { name, id, rate, settle: CARD_SETTLES, kind: DeviceKind::Cpal(device) },
-                    line,
+                    writer,
                 ))
             }
             OutputSpec::Virtual(spec) => {
@@ -72,12 +72,12 @@ impl Device {
         gain: f32,
     ) -> Result<(Self, RingWriter), AudioError> {
         let rate = rate_for(config.sink.as_deref());
-        let (line, feed) = ring(rate, gain);
-        let device = VirtualDevice::start(world, spec, feed, config.sink.take(), config.urgent)?;
+        let (writer, reader) = ring(rate, gain);
+        let device = VirtualDevice::start(world, spec, reader, config.sink.take(), config.urgent)?;
         let kind = DeviceKind::Virtual { _device: device };
         let name = name.to_owned();
         let id = String::new();
-        Ok((Self { name, id, rate, settle: 0, kind }, line))
+        Ok((Self { name, id, rate, settle: 0, kind }, writer))
     }
 
     /// Converts the time of one of the device's stamps to the raw clock.

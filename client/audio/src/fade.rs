@@ -7,7 +7,7 @@ pub struct Fade {
     tail: Vec<f32>,
     tail_at: usize,
     frames: usize,
-    up_at: usize,
+    fade_in_at: usize,
 }
 
 /// Too short to be heard as a fade, long enough not to click.
@@ -17,13 +17,13 @@ impl Fade {
     /// Creates the fades for a device with this sample rate.
     pub fn new(rate: u32) -> Self {
         let frames = rate as usize * FADE_MS / 1000;
-        Self { tail: vec![0.0; frames * CHANNELS], tail_at: frames, frames, up_at: frames }
+        Self { tail: vec![0.0; frames * CHANNELS], tail_at: frames, frames, fade_in_at: frames }
     }
 
     /// Cancels both fades.
     pub fn clear(&mut self) {
         self.tail_at = self.frames;
-        self.up_at = self.frames;
+        self.fade_in_at = self.frames;
     }
 
     /// The length of a fade in samples.
@@ -33,8 +33,8 @@ impl Fade {
 
     /// Fades out the current audio, from the level that its fade-in had reached. `render` supplies how that audio would have
     /// continued.
-    pub fn out(&mut self, render: impl FnOnce(&mut [f32])) {
-        let level = self.up_at as f32 / self.frames as f32;
+    pub fn fade_out(&mut self, render: impl FnOnce(&mut [f32])) {
+        let level = self.fade_in_at as f32 / self.frames as f32;
         let mut rest = std::mem::take(&mut self.tail);
         // The rest of an earlier fade-out is added to the new tail, so it needs no state of its own.
         let fading = self.frames - self.tail_at;
@@ -52,23 +52,23 @@ impl Fade {
     }
 
     /// Fades in the following audio from silence, because it starts in the middle of a song.
-    pub fn up(&mut self) {
-        self.up_at = 0;
+    pub fn fade_in(&mut self) {
+        self.fade_in_at = 0;
     }
 
     /// Starts the following audio at full level.
-    pub fn at_once(&mut self) {
-        self.up_at = self.frames;
+    pub fn skip_fade_in(&mut self) {
+        self.fade_in_at = self.frames;
     }
 
     /// Applies the fade-in to `out`, if one is running, and adds the tail that is fading out.
     pub fn apply(&mut self, out: &mut [f32]) {
         let frames = out.len() / CHANNELS;
-        if self.up_at < self.frames {
-            for frame in out.chunks_exact_mut(CHANNELS).take(self.frames - self.up_at) {
-                let gain = (self.up_at as f32 + 0.5) / self.frames as f32;
+        if self.fade_in_at < self.frames {
+            for frame in out.chunks_exact_mut(CHANNELS).take(self.frames - self.fade_in_at) {
+                let gain = (self.fade_in_at as f32 + 0.5) / self.frames as f32;
                 frame.iter_mut().for_each(|sample| *sample *= gain);
-                self.up_at += 1;
+                self.fade_in_at += 1;
             }
         }
         let dying = frames.min(self.frames - self.tail_at);
@@ -85,8 +85,8 @@ mod tests {
     #[test]
     fn a_crossfade_of_the_same_sound_is_that_sound() {
         let mut fade = Fade::new(48_000);
-        fade.out(|tail| tail.fill(0.5));
-        fade.up();
+        fade.fade_out(|tail| tail.fill(0.5));
+        fade.fade_in();
         let mut heard = Vec::new();
         for frames in [7, 128, 64, 128] {
             let mut out = vec![0.5; frames * CHANNELS];
@@ -97,13 +97,13 @@ mod tests {
     }
 
     #[test]
-    fn what_ends_while_it_comes_up_fades_from_there() {
+    fn a_fade_out_starts_at_the_level_of_an_unfinished_fade_in() {
         let mut fade = Fade::new(48_000);
         let mut heard = Vec::new();
         // Several sounds follow each other so quickly that their fades overlap.
         for frames in [240, 100, 3, 60, 400] {
-            fade.out(|tail| tail.fill(0.5));
-            fade.up();
+            fade.fade_out(|tail| tail.fill(0.5));
+            fade.fade_in();
             let mut out = vec![0.5; frames * CHANNELS];
             fade.apply(&mut out);
             heard.extend(out.into_iter().step_by(CHANNELS));
@@ -113,12 +113,12 @@ mod tests {
     }
 
     #[test]
-    fn a_second_end_keeps_what_still_fades() {
+    fn a_second_fade_out_keeps_the_tail_of_the_first() {
         let mut fade = Fade::new(48_000);
-        fade.out(|tail| tail.fill(1.0));
+        fade.fade_out(|tail| tail.fill(1.0));
         let mut out = vec![0.0; 120 * CHANNELS];
         fade.apply(&mut out);
-        fade.out(|tail| tail.fill(0.0));
+        fade.fade_out(|tail| tail.fill(0.0));
         let mut after = vec![0.0; 240 * CHANNELS];
         fade.apply(&mut after);
         assert!((after[0] - out[out.len() - 1]).abs() < 0.01);

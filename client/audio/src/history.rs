@@ -46,12 +46,12 @@ impl RenderedBlock {
     }
 
     /// Whether the block is silent because its song was not available.
-    pub fn wants_song(&self) -> bool {
+    pub fn lacks_song(&self) -> bool {
         self.due.sounding().is_some() && self.state != PlayerState::Playing
     }
 
     /// The block's first device frame that no longer matches `room`, if there is one.
-    pub fn misfit(&self, room: &Room) -> Option<u64> {
+    pub fn first_mismatch(&self, room: &Room) -> Option<u64> {
         let (due, until) = Due::at(room, self.playhead.time());
         if due != self.due {
             return Some(self.block.start);

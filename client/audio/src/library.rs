@@ -71,7 +71,7 @@ impl Library {
     }
 
     fn may_open(&self, track: &TrackId, now_ns: i64) -> bool {
-        !self.not_before.iter().any(|(refused, again_at)| refused == track && *again_at > now_ns)
+        !self.not_before.iter().any(|(failed, again_at)| failed == track && *again_at > now_ns)
     }
 
     /// Returns the song's decoder, at an arbitrary position. The caller owns it until [`Self::give_back`].
@@ -83,7 +83,7 @@ impl Library {
     }
 
     /// Notes that the song failed to open, so that it is retried only after `RETRY_NS`.
-    fn refuse(&mut self, track: TrackId, now_ns: i64) {
+    fn defer_retry(&mut self, track: TrackId, now_ns: i64) {
         self.not_before.push((track, now_ns + RETRY_NS));
     }
 
@@ -111,7 +111,7 @@ impl Library {
 
     fn open(&mut self, entry: &Entry, now_ns: i64) -> Option<Box<dyn SampleSource>> {
         self.not_before.retain(|(_, again_at)| *again_at > now_ns);
-        if self.not_before.iter().any(|(refused, _)| *refused == entry.track) {
+        if self.not_before.iter().any(|(failed, _)| *failed == entry.track) {
             return None;
         }
         let opened = self.songs.open(entry)?;
@@ -122,7 +122,7 @@ impl Library {
             Ok(sound) => Some(sound),
             Err(error) => {
                 tracing::warn!("can't play '{}': {error}", entry.title);
-                self.refuse(entry.track, now_ns);
+                self.defer_retry(entry.track, now_ns);
                 None
             }
         }

@@ -85,16 +85,16 @@ impl Mixer {
         }
         let seamless = follows && self.source.is_some();
         let resampler = self.resampler(song.rate);
-        let foreseen = self.next.take_if(|next| seamless && next.entry == song.entry);
+        let upcoming = self.next.take_if(|next| seamless && next.entry == song.entry);
         // A lead-in exists only for the song that the source had looked ahead into.
-        let source = self.source.as_ref().filter(|_| foreseen.is_some());
+        let source = self.source.as_ref().filter(|_| upcoming.is_some());
         let lead_in = source.and_then(|source| source.lead_in(&resampler));
         match lead_in {
             // The old source has already played across the seam, so it needs no fade.
             Some(_) => self.end_source(),
             None => self.fade_out(),
         }
-        let part = match foreseen {
+        let part = match upcoming {
             Some(part) => part,
             None => {
                 let Some(sound) = self.library.take(&entry, now_ns) else { return false };
@@ -109,9 +109,9 @@ impl Mixer {
         self.ends = ends;
         // The start of a song is not faded in.
         if seamless || at < 1.0 {
-            self.fade.at_once();
+            self.fade.skip_fade_in();
         } else {
-            self.fade.up();
+            self.fade.fade_in();
         }
         true
     }
@@ -141,13 +141,13 @@ impl Mixer {
     pub fn fade_out(&mut self) {
         if let Some(source) = &mut self.source {
             let step = f64::from(source.rate()) / f64::from(self.rate);
-            self.fade.out(|tail| source.render_on(tail, step));
+            self.fade.fade_out(|tail| source.render_on(tail, step));
         }
         self.end_source();
     }
 
     /// Returns how the audio would continue, for the length of a fade. The source can't be used afterwards.
-    pub fn go_on(&mut self) -> Vec<f32> {
+    pub fn continuation(&mut self) -> Vec<f32> {
         let mut sound = vec![0.0; self.fade.samples()];
         if let Some(source) = &mut self.source {
             let step = f64::from(source.rate()) / f64::from(self.rate);
@@ -162,7 +162,7 @@ impl Mixer {
         self.end_source();
         // The running fades belong to the source's position, and the replaced audio already contains its own fades.
         self.fade.clear();
-        self.fade.out(tail);
+        self.fade.fade_out(tail);
     }
 
     /// Stops at once, without a fade.
@@ -208,7 +208,7 @@ impl Mixer {
             if song.rate == source.rate() {
                 source.chain(part);
             } else {
-                source.foresee(&mut part, song.rate);
+                source.look_ahead(&mut part, song.rate);
                 self.next = Some(part);
             }
         }
@@ -226,7 +226,7 @@ impl Mixer {
             self.library.give_back(part.entry, part.sound);
         }
         let Some(source) = self.source.take() else { return };
-        let (resampler, parts) = source.end_it();
+        let (resampler, parts) = source.into_parts();
         if self.spare.len() >= SPARE_MAX {
             self.spare.remove(0);
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-pub(crate) fn without_its_prints<T>(work: impl FnOnce() -> T) -> T {
+pub(crate) fn capture_messages<T>(work: impl FnOnce() -> T) -> T {
     work()
 }
 

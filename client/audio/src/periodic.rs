@@ -8,21 +8,21 @@ use jam_world::{Pacer, World};
 use super::{AudioError, priority};
 
 /// Calls `turn` repeatedly until the pacer is dropped. Each call returns how long to wait before the next one. If it panics, the
-/// loop ends and `broke` is called. If `urgent` is set, the thread asks for a raised priority.
+/// loop ends and `on_panic` is called. If `urgent` is set, the thread asks for a raised priority.
 pub fn begin(
     world: &World,
     name: &str,
     urgent: bool,
     mut turn: impl FnMut() -> Duration + Send + 'static,
-    mut broke: impl FnMut() + Send + 'static,
+    mut on_panic: impl FnMut() + Send + 'static,
 ) -> Result<Box<dyn Pacer>, AudioError> {
     let mut is_first = true;
     let turn = move || {
         if std::mem::take(&mut is_first) && urgent {
-            priority::raise_or_tell();
+            priority::raise_or_log();
         }
         let turned = catch_unwind(AssertUnwindSafe(&mut turn));
-        turned.map_err(|_| broke()).ok()
+        turned.map_err(|_| on_panic()).ok()
     };
     world.paced(name, turn).map_err(AudioError::Thread)
 }

@@ -53,7 +53,7 @@ const REMEMBERED_NS: i64 = 500_000_000;
 const CLOCKS_EVERY_NS: i64 = 50_000_000;
 /// A device that has not asked for audio for this long counts as hung.
 const HANGS_AFTER_NS: i64 = 2_000_000_000;
-const STOOD_STILL_NS: i64 = 500_000_000;
+const STALL_NS: i64 = 500_000_000;
 const REOPEN_EVERY_NS: i64 = 1_000_000_000;
 
 impl Player {
@@ -76,14 +76,14 @@ impl Player {
         // A sound system can fail in many ways, and some of them are panics.
         let started = catch_unwind(AssertUnwindSafe(start));
         let mut playing = started.unwrap_or(Err(AudioError::Broke))?;
-        let told = shared.clone();
-        let broke = move || {
+        let panic_shared = shared.clone();
+        let on_panic = move || {
             tracing::error!(
                 "the player crashed and playback stopped; join again, and report this as a bug"
             );
-            told.status().trouble = Some("the player crashed; join again".into());
+            panic_shared.status().trouble = Some("the player crashed; join again".into());
         };
-        let turns = periodic::begin(world, "jam-player", urgent, move || playing.turn(), broke)?;
+        let turns = periodic::begin(world, "jam-player", urgent, move || playing.turn(), on_panic)?;
         Ok(Self { shared, turns })
     }
 
@@ -203,11 +203,11 @@ impl Playing {
         shared: Arc<Shared>,
     ) -> Result<Self, AudioError> {
         let trace = config.trace.as_deref().map(Trace::create).transpose()?;
-        let (device, line) = Device::open(&world, &mut config, shared.gain())?;
+        let (device, writer) = Device::open(&world, &mut config, shared.gain())?;
         let is_audible = config.output != OutputSpec::None;
         let library = Library::new(inputs.songs.clone(), is_audible, config.normalizes);
         let trim_ns = shared.trim_ns(&config.trims, &device.id);
-        let renderer = Renderer::new(line, device.rate, device.settle, library, trim_ns);
+        let renderer = Renderer::new(writer, device.rate, device.settle, library, trim_ns);
         let now = world.clock.mono_ns();
         Ok(Self {
             clocks: ClockPair::new(world.clock.as_ref(), || world.clock.raw_ns()),
@@ -237,12 +237,12 @@ impl Playing {
             self.clocks.update(machine, || machine.raw_ns());
             self.clocks_read_ns = now;
         }
-        if now - self.turned_ns > STOOD_STILL_NS {
+        if now - self.turned_ns > STALL_NS {
             // This thread was stalled, not the device, so restart the device's timeout.
             self.stamped_ns = now;
         }
         self.turned_ns = now;
-        self.mind_device(now);
+        self.poll_device(now);
         self.renderer.set_gain(self.shared.gain());
         if let Some(device) = &self.device {
             self.renderer.set_trim(self.shared.trim_ns(&self.config.trims, &device.id));
@@ -257,7 +257,7 @@ impl Playing {
         let view = view.filter(|view| view.holds(self.world.clock.as_ref()));
         let has_more = self.renderer.advance(room, view, now, self.clocks.other(now));
         self.measure(changes, now);
-        self.tell();
+        self.publish();
         match self.traced.state {
             PlayerState::Joining | PlayerState::Starved => EAGER_TURN_EVERY,
             _ if has_more => REST_AFTER,
@@ -269,14 +269,14 @@ impl Playing {
     fn measure(&mut self, changes: Vec<SharedTime>, now: i64) {
         let Some(view) = &self.renderer.view else { return };
         let reach = self.renderer.reach();
-        self.meter.look(reach, view.map.at(self.clocks.other(now)), now);
+        self.meter.update_reach(reach, view.map.at(self.clocks.other(now)), now);
         if let Some(reach) = reach {
-            changes.into_iter().for_each(|stamp| self.meter.take(stamp, reach, now));
+            changes.into_iter().for_each(|stamp| self.meter.record_change(stamp, reach, now));
         }
     }
 
     /// Reads the device's stamps, and reopens the device if it is gone.
-    fn mind_device(&mut self, now: i64) {
+    fn poll_device(&mut self, now: i64) {
         let Some(device) = &self.device else {
             if now - self.opened_ns >= REOPEN_EVERY_NS {
                 self.reopen(now);
@@ -300,9 +300,9 @@ impl Playing {
     fn reopen(&mut self, now: i64) {
         self.opened_ns = now;
         match Device::open(&self.world, &mut self.config, self.shared.gain()) {
-            Ok((device, line)) => {
+            Ok((device, writer)) => {
                 tracing::info!("{}: playing again", device.name);
-                self.renderer.attach(line, device.rate, device.settle);
+                self.renderer.attach(writer, device.rate, device.settle);
                 self.device = Some(device);
                 self.trouble = None;
                 self.stamped_ns = now;
@@ -312,32 +312,32 @@ impl Playing {
     }
 
     /// Publishes and traces what is sounding now, if that has changed or a report is due.
-    fn tell(&mut self) {
+    fn publish(&mut self) {
         let now = self.world.clock.mono_ns();
         // Each change is reported with the instant at which it sounded.
         for then in self.renderer.changes(self.traced_ns, now, &self.clocks) {
-            self.tell_belatedly(then);
+            self.publish_missed(then);
             let report = self.renderer.report(then, &self.clocks);
-            if report.tells_more_than(&self.traced) {
-                self.tell_of(report, then);
+            if report.differs_from(&self.traced) {
+                self.publish_report(report, then);
             }
         }
-        self.tell_belatedly(now);
+        self.publish_missed(now);
         let report = self.renderer.report(now, &self.clocks);
-        if now - self.traced_ns >= TRACE_EVERY_NS || report.tells_more_than(&self.traced) {
-            self.tell_of(report, now);
+        if now - self.traced_ns >= TRACE_EVERY_NS || report.differs_from(&self.traced) {
+            self.publish_report(report, now);
         }
     }
 
     /// Catches up on the reports that were missed while the machine was stalled.
-    fn tell_belatedly(&mut self, until: i64) {
+    fn publish_missed(&mut self, until: i64) {
         while (LATE_NS..REMEMBERED_NS).contains(&(until - self.traced_ns)) {
             let then = self.traced_ns + TRACE_EVERY_NS;
-            self.tell_of(self.renderer.report(then, &self.clocks), then);
+            self.publish_report(self.renderer.report(then, &self.clocks), then);
         }
     }
 
-    fn tell_of(&mut self, report: Report, at: i64) {
+    fn publish_report(&mut self, report: Report, at: i64) {
         let buffer_ms = self.renderer.buffer_ms(&report);
         if let Some(trace) = &mut self.trace {
             let context = Context {

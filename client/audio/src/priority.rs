@@ -16,7 +16,7 @@ pub fn raise() -> rustix::io::Result<()> {
 /// Runs `work` on a thread with raised priority, which the threads that it starts inherit.
 pub(super) fn run_raised<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     let raised = || {
-        raise_or_tell();
+        raise_or_log();
         work()
     };
     let done = std::thread::scope(|scope| scope.spawn(raised).join());
@@ -24,7 +24,7 @@ pub(super) fn run_raised<T: Send>(work: impl FnOnce() -> T + Send) -> T {
 }
 
 /// Calls [`raise`], and logs it if the system refuses.
-pub fn raise_or_tell() {
+pub fn raise_or_log() {
     if let Err(error) = raise() {
         tracing::debug!("could not raise the audio thread's priority: {error}");
     }

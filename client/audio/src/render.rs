@@ -33,7 +33,7 @@ const GUARD_MS: u64 = 3;
 /// Rendered blocks are kept for this long, by when they have surely sounded.
 const REMEMBER_MS: u64 = 600;
 /// An underrun is over after this many stamps without a missing frame.
-const WHOLE_AFTER: u32 = 3;
+const UNDERRUN_OVER_AFTER: u32 = 3;
 /// How often the current, next and previous songs are opened ahead of time.
 const PREPARE_EVERY_NS: i64 = 200_000_000;
 
@@ -51,7 +51,7 @@ pub struct Renderer {
     pub(super) window: Window,
     pub(super) underruns: u64,
     pub(super) jumps: u64,
-    line: RingWriter,
+    ring: RingWriter,
     controller: Controller,
     /// The next device frame to render.
     written: u64,
@@ -80,15 +80,15 @@ pub struct Renderer {
     missing_before: u64,
     pub(super) silence: SilenceMeter,
     /// The number of stamps since the last underrun.
-    since_hole: u32,
+    since_underrun: u32,
     /// Whether a song ever sounded.
     sounded: bool,
     prepared_ns: i64,
 }
 
 impl Renderer {
-    /// Creates a renderer for the device behind `line`, which runs at `rate` and whose first `settle` stamps are wrong.
-    pub fn new(line: RingWriter, rate: u32, settle: u32, library: Library, trim_ns: i64) -> Self {
+    /// Creates a renderer for the device behind `ring`, which runs at `rate` and whose first `settle` stamps are wrong.
+    pub fn new(ring: RingWriter, rate: u32, settle: u32, library: Library, trim_ns: i64) -> Self {
         Self {
             rate,
             clock: DeviceClock::new(rate, settle),
@@ -101,7 +101,7 @@ impl Renderer {
             window: Window::ALWAYS,
             underruns: 0,
             jumps: 0,
-            line,
+            ring,
             controller: Controller::default(),
             written: 0,
             playhead: Playhead::new(SharedTime(0)),
@@ -121,14 +121,14 @@ impl Renderer {
             missing: 0,
             missing_before: 0,
             silence: SilenceMeter::default(),
-            since_hole: WHOLE_AFTER,
+            since_underrun: UNDERRUN_OVER_AFTER,
             sounded: false,
             prepared_ns: i64::MIN / 2,
         }
     }
 
     /// Switches to a new device, and resets all state that belongs to the old one.
-    pub fn attach(&mut self, line: RingWriter, rate: u32, settle: u32) {
+    pub fn attach(&mut self, ring: RingWriter, rate: u32, settle: u32) {
         if self.history.last().is_some_and(|piece| piece.state == PlayerState::Playing) {
             self.underruns += 1;
         }
@@ -136,22 +136,22 @@ impl Renderer {
         self.mixer.set_rate(rate);
         self.history.clear();
         self.clock = DeviceClock::new(rate, settle);
-        (self.line, self.rate) = (line, rate);
+        (self.ring, self.rate) = (ring, rate);
         (self.device_next, self.sounding, self.period) = (0, 0, 0);
         self.controller = Controller::default();
         self.missing_before += self.missing;
         (self.xruns, self.moves, self.missing) = (0, 0, 0);
-        (self.started, self.aligned, self.since_hole) = (false, false, WHOLE_AFTER);
+        (self.started, self.aligned, self.since_underrun) = (false, false, UNDERRUN_OVER_AFTER);
     }
 
     /// The next stamp of the device, if there is one.
     pub fn next_stamp(&mut self) -> Option<Stamp> {
-        self.line.stamp()
+        self.ring.stamp()
     }
 
     /// Sets the volume. This also affects audio that is already rendered.
     pub fn set_gain(&self, gain: f32) {
-        self.line.set_gain(gain);
+        self.ring.set_gain(gain);
     }
 
     /// Sets how much later the device sounds than it reports. A new value realigns the playhead at once.
@@ -163,7 +163,7 @@ impl Renderer {
     /// Processes a stamp, whose time on the raw clock is `raw_ns`.
     pub fn observe(&mut self, stamp: Stamp, raw_ns: i64) {
         self.meter_silence(stamp, raw_ns);
-        let missing = self.line.missing();
+        let missing = self.ring.missing();
         let ran_out = stamp.xruns != self.xruns;
         let goes_elsewhere = stamp.moves != self.moves;
         let whole = missing == self.missing && !ran_out;
@@ -174,12 +174,12 @@ impl Renderer {
             self.clock.restart();
         }
         let moved = !self.clock.observe(stamp.frame, raw_ns);
-        self.note_hole(whole && !moved);
+        self.count_underrun(whole && !moved);
         if ran_out || moved || goes_elsewhere {
             self.stop();
         }
         if self.started && self.device_next > self.first {
-            self.line.set_feeding(true);
+            self.ring.set_feeding(true);
         }
     }
 
@@ -209,13 +209,13 @@ impl Renderer {
         }
         self.sounding = u64::try_from(self.clock.frame_at(raw_ns)).unwrap_or(0);
         let Window { from, until } = self.window;
-        self.line.set_open(self.frame_at(&view, from)..self.frame_at(&view, until));
+        self.ring.set_open(self.frame_at(&view, from)..self.frame_at(&view, until));
         self.start_or_catch_up();
         let has_more = self.revise(&room, &view, now_ns);
         let goal = self.taken() + self.frames_in(LEAD_MS);
-        while !has_more && self.written < goal && self.line.has_room(self.written) {
+        while !has_more && self.written < goal && self.ring.has_room(self.written) {
             let piece = self.render_piece(&room, &view, now_ns);
-            self.line.push(&piece.block);
+            self.ring.push(&piece.block);
             self.history.push(piece);
         }
         self.history.forget_before(self.device_next.saturating_sub(self.frames_in(REMEMBER_MS)));
@@ -275,14 +275,14 @@ impl Renderer {
         self.taken() + self.period + self.frames_in(GUARD_MS)
     }
 
-    fn note_hole(&mut self, whole: bool) {
+    fn count_underrun(&mut self, whole: bool) {
         if whole {
-            self.since_hole = self.since_hole.saturating_add(1);
+            self.since_underrun = self.since_underrun.saturating_add(1);
             return;
         }
         // Missing frames in consecutive callbacks count as one underrun.
-        self.underruns += u64::from(self.since_hole >= WHOLE_AFTER);
-        self.since_hole = 0;
+        self.underruns += u64::from(self.since_underrun >= UNDERRUN_OVER_AFTER);
+        self.since_underrun = 0;
     }
 
     /// The silence so far, while a song was due.
@@ -304,8 +304,8 @@ impl Renderer {
     /// Stops the output because its timing is lost. It stays silent until frames can be scheduled again.
     fn stop(&mut self) {
         if self.started {
-            self.line.set_feeding(false);
-            self.line.clear();
+            self.ring.set_feeding(false);
+            self.ring.clear();
         }
         self.started = false;
     }
@@ -320,7 +320,7 @@ impl Renderer {
         self.aligned = false;
         self.written = self.reachable();
         self.first = self.written;
-        self.line.set_feeding(false);
+        self.ring.set_feeding(false);
         self.started = true;
     }
 }

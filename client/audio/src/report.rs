@@ -36,9 +36,9 @@ pub struct Report {
 
 impl Report {
     /// Whether this report says anything that can't be extrapolated from `earlier`.
-    pub fn tells_more_than(&self, earlier: &Self) -> bool {
-        let told = |one: &Self| (one.state, one.song, one.origin, one.quality);
-        told(self) != told(earlier)
+    pub fn differs_from(&self, earlier: &Self) -> bool {
+        let key = |one: &Self| (one.state, one.song, one.origin, one.quality);
+        key(self) != key(earlier)
     }
 }
 
@@ -51,10 +51,10 @@ impl Renderer {
         if !self.clock.ready() {
             return Vec::new();
         }
-        let told =
+        let key =
             |piece: &RenderedBlock| (piece.state, piece.due.song, piece.due.origin, piece.quality);
         let pieces = self.history.from(0);
-        let changed = pieces.clone().zip(pieces.skip(1)).filter(|(a, b)| told(a) != told(b));
+        let changed = pieces.clone().zip(pieces.skip(1)).filter(|(a, b)| key(a) != key(b));
         let within = changed.filter_map(|(_, piece)| {
             // Add half a frame, because the exact start may round to the previous frame.
             let half_ns = 500_000_000 / i64::from(self.rate);
@@ -90,7 +90,7 @@ impl Renderer {
             };
         };
         let playhead = piece.playhead_at(frame);
-        let place = Report {
+        let report = Report {
             state: piece.state,
             quality: piece.quality,
             song: piece.due.song,
@@ -98,7 +98,7 @@ impl Renderer {
             rate_ppm: (piece.step / self.nominal_step() - 1.0) * 1e6,
             ..silent
         };
-        self.at_frame_start(place, view, piece, frame, playhead, clocks)
+        self.at_frame_start(report, view, piece, frame, playhead, clocks)
     }
 
     /// Moves a report of device frame `frame` to the start of the song's frame that sounds with it.

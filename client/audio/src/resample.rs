@@ -71,10 +71,10 @@ impl Resampler {
     /// Outputs frames that advance in the input by `step` each.
     pub fn run(&mut self, out: &mut [f32], step: f64, input: &mut dyn Input) {
         let frames = (out.len() / CHANNELS) as f64;
-        self.take_in(self.last + step, self.last + frames * step, input);
+        self.buffer_input(self.last + step, self.last + frames * step, input);
         for (n, frame) in out.chunks_exact_mut(CHANNELS).enumerate() {
             let at = self.last + (n + 1) as f64 * step;
-            let first = (self.first_of(at) - self.from) as usize;
+            let first = (self.first_input_frame(at) - self.from) as usize;
             let span = first..first + self.filter.taps();
             let fraction = at - at as i64 as f64;
             let sound = self.filter.at(fraction, &self.left[span.clone()], &self.right[span]);
@@ -84,17 +84,17 @@ impl Resampler {
     }
 
     /// The first input frame that an output frame at `at` is made of.
-    fn first_of(&self, at: f64) -> i64 {
+    fn first_input_frame(&self, at: f64) -> i64 {
         at as i64 - (self.filter.taps() as i64 / 2 - 1)
     }
 
     /// Drops and reads input, so that the buffers hold exactly what the output frames between two positions need.
-    fn take_in(&mut self, at: f64, until: f64, input: &mut dyn Input) {
-        let past = (self.first_of(at) - self.from).clamp(0, self.left.len() as i64);
+    fn buffer_input(&mut self, at: f64, until: f64, input: &mut dyn Input) {
+        let past = (self.first_input_frame(at) - self.from).clamp(0, self.left.len() as i64);
         self.left.drain(..past as usize);
         self.right.drain(..past as usize);
         self.from += past;
-        let end = self.first_of(until) + self.filter.taps() as i64;
+        let end = self.first_input_frame(until) + self.filter.taps() as i64;
         let more = (end - self.from - self.left.len() as i64).max(0) as usize;
         self.fed.resize(more * CHANNELS, 0.0);
         input.feed(&mut self.fed);

@@ -36,7 +36,7 @@ impl ResponseMeter {
 
     /// Updates the output delay. A change that arrives now can be heard from `reach` on, which is `None` if nothing is playing.
     /// `now` is in shared time, and `now_ns` is the same instant on the caller's clock.
-    pub fn look(&mut self, reach: Option<SharedTime>, now: SharedTime, now_ns: i64) {
+    pub fn update_reach(&mut self, reach: Option<SharedTime>, now: SharedTime, now_ns: i64) {
         let reach_ns = reach.map(|reach| reach.since(now).as_nanos());
         // The delay depends on how far the device is through its last buffer. A peak counts at once and decays slowly.
         let faded = self.response.reach_ns.map(|before| before - before / 64);
@@ -47,7 +47,7 @@ impl ResponseMeter {
     }
 
     /// Records a change with this timestamp, which can be heard from `reach` on.
-    pub fn take(&mut self, stamp: SharedTime, reach: SharedTime, now_ns: i64) {
+    pub fn record_change(&mut self, stamp: SharedTime, reach: SharedTime, now_ns: i64) {
         let need_ns = reach.since(stamp).as_nanos();
         if !(0..HELD_UP_NS).contains(&need_ns) {
             return;
@@ -72,11 +72,11 @@ mod tests {
     const MS: i64 = 1_000_000;
 
     #[test]
-    fn the_slowest_answer_of_the_last_seconds_is_the_need() {
+    fn the_slowest_recent_response_is_reported() {
         let mut meter = ResponseMeter::default();
         let mut change = |stamp: i64, reach: i64| {
-            meter.look(Some(at(reach)), at(reach - 30), reach * MS);
-            meter.take(at(stamp), at(reach), reach * MS);
+            meter.update_reach(Some(at(reach)), at(reach - 30), reach * MS);
+            meter.record_change(at(stamp), at(reach), reach * MS);
             meter.response()
         };
         assert_eq!(change(10_000, 10_050).need_ns, Some(50 * MS));
@@ -89,21 +89,21 @@ mod tests {
     }
 
     #[test]
-    fn the_farthest_reach_fades() {
+    fn the_peak_output_delay_decays() {
         let mut meter = ResponseMeter::default();
-        let mut look = |reach_ms: Option<i64>| {
-            meter.look(reach_ms.map(at), at(0), 0);
+        let mut update_reach = |reach_ms: Option<i64>| {
+            meter.update_reach(reach_ms.map(at), at(0), 0);
             meter.response().reach_ns
         };
-        assert_eq!(look(None), None);
-        assert_eq!(look(Some(20)), Some(20 * MS));
-        assert_eq!(look(Some(40)), Some(40 * MS));
-        let faded = look(Some(20));
+        assert_eq!(update_reach(None), None);
+        assert_eq!(update_reach(Some(20)), Some(20 * MS));
+        assert_eq!(update_reach(Some(40)), Some(40 * MS));
+        let faded = update_reach(Some(20));
         assert!(faded.is_some_and(|ns| (39 * MS..40 * MS).contains(&ns)), "{faded:?}");
         for _ in 0..100 {
-            look(Some(20));
+            update_reach(Some(20));
         }
-        assert_eq!(look(Some(20)), Some(20 * MS));
-        assert_eq!(look(None), None);
+        assert_eq!(update_reach(Some(20)), Some(20 * MS));
+        assert_eq!(update_reach(None), None);
     }
 }

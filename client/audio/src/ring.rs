@@ -128,7 +128,7 @@ const GAIN_RAMP_S: f32 = 0.02;
 
 /// Creates a ring for a device with this sample rate, and with `gain` as its initial volume.
 pub fn ring(rate: u32, gain: f32) -> (RingWriter, RingReader) {
-    let (to_line, stamps) = RingBuffer::new(STAMPS);
+    let (stamp_producer, stamps) = RingBuffer::new(STAMPS);
     let frames = BANK_FRAMES * rate.div_ceil(BANK_RATE).next_power_of_two() as usize;
     let shared = Arc::new(Shared {
         banks: [Bank::new(frames), Bank::new(frames)],
@@ -140,10 +140,13 @@ pub fn ring(rate: u32, gain: f32) -> (RingWriter, RingReader) {
         gain: AtomicU32::new(gain.to_bits()),
         open: OpenFrames::all(),
     });
-    let line = RingWriter { stamps, shared: Arc::clone(&shared), bank: 0 };
+    let writer = RingWriter { stamps, shared: Arc::clone(&shared), bank: 0 };
     let gain_step = 1.0 / (GAIN_RAMP_S * rate as f32);
     let gate = Gate::new(rate);
-    (line, RingReader { stamps: to_line, shared, next: 0, empty: 0, gain, gain_step, gate })
+    (
+        writer,
+        RingReader { stamps: stamp_producer, shared, next: 0, empty: 0, gain, gain_step, gate },
+    )
 }
 
 impl Bank {
@@ -152,26 +155,26 @@ impl Bank {
         Self { frames, until: AtomicU64::default() }
     }
 
-    fn place(&self, frame: u64) -> &AtomicU64 {
+    fn slot(&self, frame: u64) -> &AtomicU64 {
         &self.frames[frame as usize & (self.frames.len() - 1)]
     }
 
     /// The bits of a frame, if the bank ends at `until`.
     fn read(&self, frame: u64, until: u64) -> u64 {
-        if frame < until { self.place(frame).load(Ordering::Relaxed) } else { NOTHING }
+        if frame < until { self.slot(frame).load(Ordering::Relaxed) } else { NOTHING }
     }
 
     fn write(&self, block: &Block) {
         for (frame, sound) in (block.start..).zip(block.sound().chunks_exact(CHANNELS)) {
             let bits = u64::from(sound[0].to_bits()) << 32 | u64::from(sound[1].to_bits());
-            self.place(frame).store(bits, Ordering::Relaxed);
+            self.slot(frame).store(bits, Ordering::Relaxed);
         }
     }
 
     fn clear(&self, from: u64, until: u64) {
         // A range that is longer than the bank clears each slot only once.
         for frame in from.max(until.saturating_sub(self.frames.len() as u64))..until {
-            self.place(frame).store(NOTHING, Ordering::Relaxed);
+            self.slot(frame).store(NOTHING, Ordering::Relaxed);
         }
     }
 }
@@ -205,7 +208,7 @@ impl RingWriter {
         let new = &self.shared.banks[1 - self.bank];
         let old_until = old.until.load(Ordering::Relaxed);
         for frame in self.claimed()..from {
-            new.place(frame).store(old.read(frame, old_until), Ordering::Relaxed);
+            new.slot(frame).store(old.read(frame, old_until), Ordering::Relaxed);
         }
         let mut until = from;
         for block in blocks {

@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_named() {
+    fn an_invalid_output_is_rejected_with_advice() {
         for given in [
             "",
             "wav:",

@@ -121,7 +121,7 @@ impl SplicedSource {
 
     /// Reads the first frames of the next song, whose rate differs, to extend this source across the seam. Another source will
     /// play that song.
-    pub fn foresee(&mut self, part: &mut Part, rate: u32) {
+    pub fn look_ahead(&mut self, part: &mut Part, rate: u32) {
         let reach = self.resampler.preroll() as f64 / f64::from(self.rate());
         let frames = (reach * f64::from(rate)).ceil() as usize + MARGIN;
         let mut begins = vec![0.0; frames * CHANNELS];
@@ -132,8 +132,8 @@ impl SplicedSource {
         self.input.follower = Some((rate, begins));
     }
 
-    /// The frames that must precede the next song in its own `resampler`. Returns `None` if [`Self::foresee`] was not called, or
-    /// if this source has not reached its end.
+    /// The frames that must precede the next song in its own `resampler`. Returns `None` if [`Self::look_ahead`] was not called,
+    /// or if this source has not reached its end.
     pub fn lead_in(&self, resampler: &Resampler) -> Option<Vec<Frame>> {
         let seam = self.input.seam.as_ref()?;
         Some(seam.ahead(resampler.preroll() as usize).collect())
@@ -164,13 +164,13 @@ impl SplicedSource {
     }
 
     /// Consumes the source, and returns its resampler and its songs.
-    pub fn end_it(self) -> (Resampler, impl Iterator<Item = Part>) {
+    pub fn into_parts(self) -> (Resampler, impl Iterator<Item = Part>) {
         (self.resampler, self.input.parts.into_iter().map(|(_, part)| part))
     }
 
     /// The coordinates at which the last part starts and ends.
     fn end(&self) -> (i64, i64) {
-        let (start, part) = self.input.parts.back().expect("a voice has a song");
+        let (start, part) = self.input.parts.back().expect("a source has a song");
         (*start, *start + part.frames as i64)
     }
 }
@@ -188,7 +188,7 @@ impl Input for SplicedInput {
             let playing =
                 self.parts.iter_mut().find(|(start, part)| at < start + part.frames as i64);
             let Some((start, part)) = playing else {
-                self.go_beyond(&mut out[samples(done, left)], at);
+                self.fill_after_end(&mut out[samples(done, left)], at);
                 break;
             };
             if at < *start {
@@ -197,8 +197,8 @@ impl Input for SplicedInput {
                 let missing = *start - at - lead_in.len() as i64;
                 for (n, frame) in out[samples(done, silent)].chunks_exact_mut(CHANNELS).enumerate()
                 {
-                    let place = usize::try_from(n as i64 - missing).ok();
-                    let sound = place.and_then(|place| lead_in.get(place).copied());
+                    let index = usize::try_from(n as i64 - missing).ok();
+                    let sound = index.and_then(|index| lead_in.get(index).copied());
                     frame.copy_from_slice(&sound.unwrap_or_default());
                 }
                 done += silent;
@@ -222,7 +222,7 @@ impl Input for SplicedInput {
 
 impl SplicedInput {
     /// Fills `out` with the frames after the last part, from coordinate `at` on.
-    fn go_beyond(&mut self, out: &mut [f32], at: i64) {
+    fn fill_after_end(&mut self, out: &mut [f32], at: i64) {
         if let Some((rate, begins)) = &self.follower {
             let recent = &self.recent;
             self.seam.get_or_insert_with(|| Seam::new(recent, self.rate, begins, *rate));

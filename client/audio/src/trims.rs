@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_saved_is_loaded_and_nonsense_is_no_trim() {
+    fn trims_round_trip_and_invalid_files_are_rejected() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let path = Trims::path(&folder.path().join("state"));
         assert_eq!(Trims::load(&path).expect("nothing there"), Trims::default());

@@ -76,7 +76,7 @@ impl VirtualDevice {
     pub fn start(
         world: &World,
         spec: &VirtualSpec,
-        feed: RingReader,
+        reader: RingReader,
         sink: Option<Box<dyn Sink>>,
         urgent: bool,
     ) -> Result<Self, AudioError> {
@@ -91,9 +91,9 @@ impl VirtualDevice {
             sinks.push(Box::new(Recorder::create(path, time)?));
         }
         let sound = [0.0; PERIOD as usize * CHANNELS];
-        let mut card = Card { machine, time, feed, sinks, sound };
-        let broke = || tracing::error!("the virtual device crashed");
-        let turns = periodic::begin(world, "jam-device", urgent, move || card.turn(), broke)?;
+        let mut card = Card { machine, time, reader, sinks, sound };
+        let on_panic = || tracing::error!("the virtual device crashed");
+        let turns = periodic::begin(world, "jam-device", urgent, move || card.turn(), on_panic)?;
         Ok(Self { _turns: turns })
     }
 }
@@ -101,7 +101,7 @@ impl VirtualDevice {
 struct Card {
     machine: Arc<dyn Clock>,
     time: DeviceTime,
-    feed: RingReader,
+    reader: RingReader,
     sinks: Vec<Box<dyn Sink>>,
     sound: [f32; PERIOD as usize * CHANNELS],
 }
@@ -116,7 +116,7 @@ impl Card {
     fn turn(&mut self) -> Duration {
         self.take_due(self.machine.mono_ns());
         let wait_ns =
-            self.time.ns_at(self.feed.next_frame() + self.period()) - self.machine.mono_ns();
+            self.time.ns_at(self.reader.next_frame() + self.period()) - self.machine.mono_ns();
         Duration::from_nanos(u64::try_from(wait_ns).unwrap_or(0).max(1))
     }
 
@@ -125,12 +125,12 @@ impl Card {
         let due = self.time.frame_at(now_ns);
         // After a stall of over a second, everything that the player had written ahead has sounded.
         let second = u64::from(self.time.rate);
-        let stood = due.saturating_sub(self.feed.next_frame()) > second;
-        let until = if stood { self.feed.next_frame() + second } else { due };
+        let stalled = due.saturating_sub(self.reader.next_frame()) > second;
+        let until = if stalled { self.reader.next_frame() + second } else { due };
         self.take_until(until);
-        if stood {
-            let first = self.feed.next_frame();
-            self.feed.skip_to(due);
+        if stalled {
+            let first = self.reader.next_frame();
+            self.reader.skip_to(due);
             for sink in &mut self.sinks {
                 sink.silence(first, due - first);
             }
@@ -140,11 +140,11 @@ impl Card {
     fn take_until(&mut self, frame: u64) {
         let period = self.period();
         let sound = &mut self.sound[..period as usize * CHANNELS];
-        while self.feed.next_frame() + period <= frame {
-            let first = self.feed.next_frame();
+        while self.reader.next_frame() + period <= frame {
+            let first = self.reader.next_frame();
             let at_ns = self.time.ns_at(first);
-            self.feed.stamp(period as usize, at_ns);
-            self.feed.fill(sound);
+            self.reader.stamp(period as usize, at_ns);
+            self.reader.fill(sound);
             for sink in &mut self.sinks {
                 sink.take(first, at_ns, sound);
             }
@@ -175,27 +175,27 @@ mod tests {
 
     #[test]
     fn a_card_takes_what_is_due_and_no_more() {
-        let (mut line, feed) = ring(VIRTUAL_RATE, 1.0);
-        line.set_feeding(true);
+        let (mut writer, reader) = ring(VIRTUAL_RATE, 1.0);
+        writer.set_feeding(true);
         let time = DeviceTime { start_ns: 1_000, rate: VIRTUAL_RATE, drift_ppm: 100.0 };
         let heard = Heard::default();
         let mut card = Card {
             machine: World::real().clock,
             time,
-            feed,
+            reader,
             sinks: vec![Box::new(heard.clone())],
             sound: [0.0; PERIOD as usize * CHANNELS],
         };
         card.take_due(time.ns_at(PERIOD) - 1);
-        assert_eq!(card.feed.next_frame(), 0);
+        assert_eq!(card.reader.next_frame(), 0);
         card.take_due(time.ns_at(3 * PERIOD) + 1);
-        assert_eq!(card.feed.next_frame(), 3 * PERIOD);
-        assert_eq!(line.missing(), 3 * PERIOD);
+        assert_eq!(card.reader.next_frame(), 3 * PERIOD);
+        assert_eq!(writer.missing(), 3 * PERIOD);
         // The process was stopped for ten seconds, and the device's clock ran on.
         card.take_due(time.ns_at(480_000) + 1);
-        assert_eq!(card.feed.next_frame(), 480_000);
-        assert_eq!(line.missing(), 480_000);
-        let stamps: Vec<_> = std::iter::from_fn(|| line.stamp()).collect();
+        assert_eq!(card.reader.next_frame(), 480_000);
+        assert_eq!(writer.missing(), 480_000);
+        let stamps: Vec<_> = std::iter::from_fn(|| writer.stamp()).collect();
         assert!(stamps.iter().all(|stamp| stamp.at_ns == time.ns_at(stamp.frame)));
         // The sink received every frame, in order.
         let heard = heard.0.lock().expect("nobody panicked");
@@ -205,13 +205,13 @@ mod tests {
 
     #[test]
     fn a_period_is_as_long_at_a_lower_rate() {
-        let (_line, feed) = ring(12_000, 1.0);
+        let (_writer, reader) = ring(12_000, 1.0);
         let time = DeviceTime { start_ns: 0, rate: 12_000, drift_ppm: 0.0 };
         let heard = Heard::default();
         let mut card = Card {
             machine: World::real().clock,
             time,
-            feed,
+            reader,
             sinks: vec![Box::new(heard.clone())],
             sound: [0.0; PERIOD as usize * CHANNELS],
         };

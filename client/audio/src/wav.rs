@@ -54,7 +54,7 @@ impl Recorder {
         let path = path.to_owned();
         let writer = std::thread::Builder::new()
             .name("jam-wav".into())
-            .spawn(move || write_on(files, from_frames, from_gaps, &ended, &path))
+            .spawn(move || run_writer(files, from_frames, from_gaps, &ended, &path))
             .map_err(AudioError::Thread)?;
         Ok(Self { frames, gaps, next: 0, done, writer: Some(writer) })
     }
@@ -96,7 +96,7 @@ fn sample(value: f32) -> i16 {
     (value.clamp(-1.0, 1.0) * f32::from(i16::MAX)).round() as i16
 }
 
-fn write_on(
+fn run_writer(
     mut files: Files,
     mut frames: Consumer<[i16; CHANNELS]>,
     mut gaps: Consumer<Gap>,

@@ -56,11 +56,11 @@ impl Clock {
     pub fn start(config: ClockConfig) -> Result<Self, Failure> {
         let world = config.nodes.dialer().world().clone();
         let (stop, until) = oneshot::channel();
-        let (tell, stopped) = oneshot::channel();
+        let (done, stopped) = oneshot::channel();
         let task = async move {
             task::run(config, until).await;
             // The receiver is gone if the clock was only dropped.
-            let _ = tell.send(());
+            let _ = done.send(());
         };
         world
             .worker("jam-clock", task.boxed())

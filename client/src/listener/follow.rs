@@ -33,7 +33,7 @@ use crate::listener::clock::Commits;
 use crate::net::connection::nodes::{Departure, NodeDirectory};
 use crate::net::news::{News, Outdated, Reporter};
 
-use freshness::Leaving;
+use freshness::SearchSchedule;
 use search::{Ended, Search, Watch, ended};
 pub use way::Way;
 
@@ -81,13 +81,13 @@ pub struct Follower {
     start_over: bool,
     was_following: bool,
     /// Whether it has been reported that the followed node is outdated and no other is better.
-    stays: bool,
+    reported_outdated: bool,
 }
 
 impl Follower {
     /// Creates a follower, which does nothing until [`Self::run`] is awaited.
     pub fn new(config: FollowConfig) -> Self {
-        Self { config, start_over: false, was_following: false, stays: false }
+        Self { config, start_over: false, was_following: false, reported_outdated: false }
     }
 
     /// Follows the room. Returns only if the nodes refuse it before it was ever received, or refuse it permanently.
@@ -139,12 +139,12 @@ impl Follower {
 
     /// Follows until the current stream ends, and switches to a better node when needed.
     async fn follow(&mut self, mut watch: Watch) -> Ended {
-        self.greet(&watch);
+        self.begin_stream(&watch);
         let mut heard = Instant::now();
-        let mut leaving = Leaving::default();
+        let mut schedule = SearchSchedule::default();
         let mut search: Option<BoxFuture<'static, Option<Watch>>> = None;
-        let mut look = interval(POLL_INTERVAL);
-        look.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut poll = interval(POLL_INTERVAL);
+        poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             let searched = async {
                 match &mut search {
@@ -162,27 +162,27 @@ impl Follower {
                         Err(status) => return ended(&status),
                     };
                     heard = Instant::now();
-                    if let Err(why) = self.take(message, &mut watch) {
+                    if let Err(why) = self.handle_message(message, &mut watch) {
                         return Ended::Lost(why);
                     }
                 }
                 found = searched => {
                     search = None;
                     if let Some(found) = self.choose(&watch, found) {
-                        (watch, heard, leaving) = (found, Instant::now(), Leaving::default());
+                        (watch, heard, schedule) = (found, Instant::now(), SearchSchedule::default());
                     }
                 }
-                _ = look.tick() => {
+                _ = poll.tick() => {
                     let now = Instant::now();
                     if now.saturating_duration_since(heard) > SILENCE_TIMEOUT {
                         return Ended::Lost("the node stopped responding".into());
                     }
                     self.config.nodes.close_idle_sound(&watch.address);
                     let departs = self.config.nodes.departure().is_some();
-                    let is_outdated = self.look(&watch, now).is_some() || departs;
+                    let is_outdated = self.publish_followed(&watch, now).is_some() || departs;
                     // The clock's probes already spread departures over a second.
                     let jitter = if departs { 0.0 } else { rand::random_range(0.0..1.0) };
-                    let is_due = leaving.is_due(is_outdated, now, jitter);
+                    let is_due = schedule.is_due(is_outdated, now, jitter);
                     if !is_outdated {
                         search = None;
                     } else if is_due && search.is_none() {
@@ -196,10 +196,10 @@ impl Follower {
 
     /// Starts to use a stream after there was none. The room counts as followed only once some of it is known, because a node may
     /// send its hello and then have to wait.
-    fn greet(&mut self, watch: &Watch) {
+    fn begin_stream(&mut self, watch: &Watch) {
         self.config.cluster.clone_from(&watch.cluster);
         self.config.nodes.set_home(watch.address.clone(), watch.client.clone());
-        self.look(watch, Instant::now());
+        self.publish_followed(watch, Instant::now());
         if !self.was_following {
             let again = self.config.room.load().is_some();
             self.was_following = true;
@@ -208,13 +208,13 @@ impl Follower {
     }
 
     /// Publishes which node sends the room, and returns why the room may be out of date, if it may be.
-    fn look(&mut self, watch: &Watch, now: Instant) -> Option<Outdated> {
+    fn publish_followed(&mut self, watch: &Watch, now: Instant) -> Option<Outdated> {
         let outdated = watch.freshness.outdated(self.config.commits.due(now));
         let followed = Followed { node: watch.node, outdated };
         if self.config.followed.load().as_deref() != Some(&followed) {
             self.config.followed.store(Some(Arc::new(followed)));
         }
-        if outdated.is_none() && std::mem::take(&mut self.stays) {
+        if outdated.is_none() && std::mem::take(&mut self.reported_outdated) {
             self.config.reporter.tell(News::UpToDate { node: watch.node });
         }
         outdated
@@ -222,9 +222,9 @@ impl Follower {
 
     /// Handles the result of a search. Returns the new watch if the follower switches nodes.
     fn choose(&mut self, from: &Watch, found: Option<Watch>) -> Option<Watch> {
-        let outdated = self.look(from, Instant::now());
+        let outdated = self.publish_followed(from, Instant::now());
         let Some(to) = found else {
-            self.stay(from, outdated?);
+            self.report_outdated(from, outdated?);
             return None;
         };
         let changed = |why| News::Changed { from: from.node, to: to.node, why };
@@ -237,24 +237,28 @@ impl Follower {
         });
         self.config.nodes.shun(&from.address);
         self.config.nodes.set_home(to.address.clone(), to.client.clone());
-        self.stays = false;
-        self.look(&to, Instant::now());
+        self.reported_outdated = false;
+        self.publish_followed(&to, Instant::now());
         Some(to)
     }
 
     /// Reports, once, that the followed node is outdated and no other is better.
-    fn stay(&mut self, watch: &Watch, why: Outdated) {
-        if !std::mem::replace(&mut self.stays, true) {
+    fn report_outdated(&mut self, watch: &Watch, why: Outdated) {
+        if !std::mem::replace(&mut self.reported_outdated, true) {
             self.config.reporter.tell(News::Outdated { node: watch.node, why });
         }
     }
 
     /// Handles one message. An error ends the stream.
-    fn take(&mut self, message: wire::WatchMessage, watch: &mut Watch) -> Result<(), String> {
+    fn handle_message(
+        &mut self,
+        message: wire::WatchMessage,
+        watch: &mut Watch,
+    ) -> Result<(), String> {
         match message.kind {
-            Some(Kind::Snapshot(snapshot)) => self.replace(&snapshot),
+            Some(Kind::Snapshot(snapshot)) => self.apply_snapshot(&snapshot),
             Some(Kind::Events(events)) => {
-                self.fold(&events.events, watch.node)?;
+                self.apply_events(&events.events, watch.node)?;
                 watch.freshness.reach(events.index);
                 Ok(())
             }
@@ -268,7 +272,7 @@ impl Follower {
         }
     }
 
-    fn replace(&mut self, snapshot: &wire::RoomSnapshot) -> Result<(), String> {
+    fn apply_snapshot(&mut self, snapshot: &wire::RoomSnapshot) -> Result<(), String> {
         let room =
             Room::from_wire(snapshot).map_err(|error| format!("a snapshot is invalid: {error}"))?;
         if room.code() != &self.config.code {
@@ -287,10 +291,10 @@ impl Follower {
     }
 
     /// Applies the events of one log entry, which `node` sent. They become visible together.
-    fn fold(&mut self, events: &[wire::Event], node: u64) -> Result<(), String> {
+    fn apply_events(&mut self, events: &[wire::Event], node: u64) -> Result<(), String> {
         let known = self.config.room.load_full();
         let mut room: Option<Room> = known.as_deref().cloned();
-        let mut folded = Vec::with_capacity(events.len());
+        let mut applied = Vec::with_capacity(events.len());
         for event in events {
             let event = Event::from_wire(event)
                 // The event may come from a newer release. A snapshot contains its effect.
@@ -306,14 +310,14 @@ impl Follower {
                 }
                 None => room = Some(Room::begin(&event).ok_or("events came before the room")?),
             }
-            folded.push(event);
+            applied.push(event);
         }
         self.config.room.store(room.map(Arc::new));
-        if let (Some(began), Some(last)) = (Began::now(), folded.last()) {
+        if let (Some(began), Some(last)) = (Began::now(), applied.last()) {
             let ahead = self.config.way.until(last.effective_at);
             began.end(Trace::of_event(last), Step::Listen { node, ahead });
         }
-        folded.into_iter().for_each(|event| self.config.reporter.tell(News::Happened(event)));
+        applied.into_iter().for_each(|event| self.config.reporter.tell(News::Happened(event)));
         Ok(())
     }
 }

@@ -14,7 +14,7 @@ use super::{Listener, ListenerSnapshot};
 use crate::audio::PlayerState;
 
 /// Snapshots that are further apart say nothing about the time between them, because the process was stopped.
-const LOOK_GAP_MAX: Flicks = Flicks::from_secs(3);
+const SNAPSHOT_GAP_MAX: Flicks = Flicks::from_secs(3);
 /// The most listening time that a crash can lose.
 const HOLD_MAX: Duration = Duration::from_secs(300);
 /// How long spans are held while another device may have heard the rest of the 30 s after which a play counts.
@@ -40,16 +40,17 @@ pub struct PlayReporter {
 
 impl PlayReporter {
     /// Records what was audible since the last snapshot, and sends a batch if one is due.
-    pub fn step(&mut self, listener: &Listener, look: &ListenerSnapshot) {
-        let status = &look.status;
+    pub fn step(&mut self, listener: &Listener, snapshot: &ListenerSnapshot) {
+        let status = &snapshot.status;
         let window = listener.player.window();
         let is_fed = !matches!(status.state, PlayerState::Joining | PlayerState::Starved);
-        let now = look.now.filter(|_| is_fed && status.trouble.is_none());
-        if let (Some((then, silent_ns)), Some(now), Some(room)) = (self.audible, now, &look.room)
-            && now.since(then) <= LOOK_GAP_MAX
+        let now = snapshot.now.filter(|_| is_fed && status.trouble.is_none());
+        if let (Some((then, silent_ns)), Some(now), Some(room)) =
+            (self.audible, now, &snapshot.room)
+            && now.since(then) <= SNAPSHOT_GAP_MAX
         {
             let from = then + Flicks::from_nanos(status.silence.total_ns - silent_ns);
-            self.hear(room, from.max(window.from), now.min(window.until));
+            self.record_heard(room, from.max(window.from), now.min(window.until));
         }
         let now = now.filter(|_| !listener.player.is_muted());
         self.audible = now.map(|now| (now, status.silence.total_ns));
@@ -73,7 +74,7 @@ impl PlayReporter {
         async move { while self.sending.join_next().await.is_some() {} }
     }
 
-    fn hear(&mut self, room: &Room, from: SharedTime, until: SharedTime) {
+    fn record_heard(&mut self, room: &Room, from: SharedTime, until: SharedTime) {
         if from >= until {
             return;
         }

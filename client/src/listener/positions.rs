@@ -40,12 +40,12 @@ struct Heard {
 }
 
 impl PositionReporter {
-    pub fn step(&mut self, listener: &Listener, look: &ListenerSnapshot) {
-        let (Some(room), Some(now)) = (&look.room, look.now) else { return };
+    pub fn step(&mut self, listener: &Listener, snapshot: &ListenerSnapshot) {
+        let (Some(room), Some(now)) = (&snapshot.room, snapshot.now) else { return };
         let sounding = room.at(now);
         let player = &listener.player;
         let is_audible = sounding.playing
-            && look.status.state == PlayerState::Playing
+            && snapshot.status.state == PlayerState::Playing
             && !player.is_muted()
             && player.window().contains(now);
         self.tasks.try_join_next();

@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn who_skips_right_behind_someone_else_means_the_same_song() {
+    fn a_skip_just_after_another_users_skip_means_the_same_song() {
         let created = EventKind::Created { code: RoomCode::from_random(7), name: "Attic".into() };
         let kinds = [created, queued(1), queued(2), EventKind::Played];
         let skipped = EventKind::Skipped { entry: EntryId(1) };

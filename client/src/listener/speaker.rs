@@ -67,7 +67,7 @@ pub struct Speaker {
     /// Whether a command was given since the last step.
     has_input: bool,
     was_playing: bool,
-    rests_until: Instant,
+    paused_until: Instant,
     started: Instant,
 }
 
@@ -84,7 +84,7 @@ impl Speaker {
             ..Default::default()
         });
         if let Start::Taking { also } = start {
-            handoff.wish = Some(also);
+            handoff.take_when_ready = Some(also);
         }
         listener.player.set_window(handoff.window);
         Self {
@@ -99,7 +99,7 @@ impl Speaker {
             was_listed: false,
             has_input: true,
             was_playing: true,
-            rests_until: Instant::now(),
+            paused_until: Instant::now(),
             started: Instant::now(),
         }
     }
@@ -123,7 +123,11 @@ impl Speaker {
     ///
     /// # Errors
     /// A request was refused. The speaker goes on.
-    pub fn step(&mut self, listener: &Listener, look: &ListenerSnapshot) -> Result<(), Failure> {
+    pub fn step(
+        &mut self,
+        listener: &Listener,
+        snapshot: &ListenerSnapshot,
+    ) -> Result<(), Failure> {
         let mut outcome = Ok(());
         self.has_input = false;
         for (request, answer) in std::mem::take(&mut self.answers) {
@@ -131,17 +135,17 @@ impl Speaker {
             let is_upkeep = matches!(request, None | Some(Request::Attach(_)));
             match answer {
                 Ok(list) => {
-                    self.handoff.hear(list, look.now);
+                    self.handoff.apply_list(list, snapshot.now);
                     let is_idle = |it: &wire::Speaker| !it.sounds && it.asked_room.is_empty();
                     if request == Some(Request::Volunteer)
                         && self.list().speakers.iter().all(is_idle)
                     {
-                        self.handoff.wish = Some(false);
+                        self.handoff.take_when_ready = Some(false);
                     }
                 }
                 Err(error) => {
                     if is_upkeep {
-                        self.rests_until = Instant::now() + REFUSED_PAUSE;
+                        self.paused_until = Instant::now() + REFUSED_PAUSE;
                     }
                     if !is_upkeep || !self.sounds() {
                         outcome = Err(Failure::refused(error.code, error.message));
@@ -149,11 +153,11 @@ impl Speaker {
                 }
             }
         }
-        self.volunteer(&listener.user, look);
-        if Instant::now() >= self.rests_until {
-            self.start_calls(look);
+        self.volunteer(&listener.user, snapshot);
+        if Instant::now() >= self.paused_until {
+            self.start_calls(snapshot);
         }
-        self.handoff.advance(look.now);
+        self.handoff.advance(snapshot.now);
         listener.player.set_window(self.handoff.window);
         let level = self.level(self.id());
         if std::mem::replace(&mut self.level, level) != level {
@@ -192,7 +196,7 @@ impl Speaker {
     pub fn send(&mut self, id: &str, also: bool) {
         self.has_input = true;
         if id == self.id() {
-            self.handoff.wish = Some(also);
+            self.handoff.take_when_ready = Some(also);
         } else {
             let speaker = id.to_owned();
             let room = self.handoff.own.room.clone();
@@ -239,17 +243,17 @@ impl Speaker {
     }
 
     /// Offers this speaker when it is first listed, and when its owner starts the music.
-    fn volunteer(&mut self, user: &str, look: &ListenerSnapshot) {
-        let is_playing = look.room.as_ref().is_none_or(|room| room.is_playing());
+    fn volunteer(&mut self, user: &str, snapshot: &ListenerSnapshot) {
+        let is_playing = snapshot.room.as_ref().is_none_or(|room| room.is_playing());
         let began = !std::mem::replace(&mut self.was_playing, is_playing) && is_playing;
         if self.handoff.listed().is_none() {
             return;
         }
         let is_first = !std::mem::replace(&mut self.was_listed, true);
         if is_first && self.start == Start::IfAlone && self.others().next().is_none() {
-            self.handoff.wish = Some(false);
+            self.handoff.take_when_ready = Some(false);
         }
-        let last = look.room.as_ref().and_then(|room| room.last_action());
+        let last = snapshot.room.as_ref().and_then(|room| room.last_action());
         // Another speaker's hand-off may have started the music, and the room's event can overtake the list.
         let is_resuming = self.start == Start::Remote && self.started.elapsed() < RESUME_WITHIN;
         if began
@@ -262,7 +266,7 @@ impl Speaker {
         }
     }
 
-    fn start_calls(&mut self, look: &ListenerSnapshot) {
+    fn start_calls(&mut self, snapshot: &ListenerSnapshot) {
         if self.watch.is_empty() && self.handoff.listed().is_some() {
             let speaker = self.id().to_owned();
             let revision = self.list().revision;
@@ -274,7 +278,7 @@ impl Speaker {
         }
         if self.call.is_empty()
             && let Some(mut request) =
-                self.handoff.next(ready(look)).or_else(|| self.waiting.pop_front())
+                self.handoff.next(ready(snapshot)).or_else(|| self.waiting.pop_front())
         {
             if let Request::Adjust(adjust) = &mut request {
                 adjust.request = request_id();
@@ -286,15 +290,15 @@ impl Speaker {
     }
 }
 
-fn ready(look: &ListenerSnapshot) -> Option<Ready> {
-    let status = &look.status;
+fn ready(snapshot: &ListenerSnapshot) -> Option<Ready> {
+    let status = &snapshot.status;
     let has_song = match status.state {
         PlayerState::Joining | PlayerState::Starved => false,
-        _ => status.entry.is_none() || look.song_here,
+        _ => status.entry.is_none() || snapshot.song_here,
     };
-    let delay_ns = look.clock.as_ref()?.standing.rtt_ns + status.response.reach_ns?;
+    let delay_ns = snapshot.clock.as_ref()?.standing.rtt_ns + status.response.reach_ns?;
     let delay_ms = u32::try_from(delay_ns / 1_000_000).unwrap_or(0);
-    (has_song && status.trouble.is_none()).then_some(Ready { now: look.now?, delay_ms })
+    (has_song && status.trouble.is_none()).then_some(Ready { now: snapshot.now?, delay_ms })
 }
 
 async fn send(

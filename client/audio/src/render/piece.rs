@@ -21,7 +21,7 @@ impl Renderer {
         let sounds = self.shared_at(view, self.written);
         let estimated_ppm = self.estimated_ppm(view, sounds);
         let last_step = self.nominal_step() * (1.0 + self.last_ppm * 1e-6);
-        let (due, until, voiced, ppm) = loop {
+        let (due, until, has_source, ppm) = loop {
             if !self.aligned {
                 self.playhead = Playhead::new(sounds);
                 self.controller.realigned();
@@ -51,12 +51,12 @@ impl Renderer {
         let is_whole = self.mixer.render(audio, &due, self.playhead, step);
         let state = match due.state {
             // Audio that the source reported as available may be gone or damaged.
-            PlayerState::Playing if voiced && is_whole => PlayerState::Playing,
+            PlayerState::Playing if has_source && is_whole => PlayerState::Playing,
             PlayerState::Playing if self.sounded => PlayerState::Starved,
             PlayerState::Playing => PlayerState::Joining,
             state => state,
         };
-        let quality = self.mixer.quality().filter(|_| voiced && is_whole);
+        let quality = self.mixer.quality().filter(|_| has_source && is_whole);
         let playhead = self.playhead;
         let is_interrupted = state == PlayerState::Paused
             && (Some(playhead.time()) < self.resumes_at || room.is_interrupted_at(playhead.time()));
@@ -66,8 +66,8 @@ impl Renderer {
         self.last_dt_s = frames as f64 / f64::from(self.rate);
         self.last_ppm = ppm;
         // During silence the playhead can be realigned inaudibly.
-        self.aligned = voiced;
-        self.sounded |= voiced;
+        self.aligned = has_source;
+        self.sounded |= has_source;
         piece
     }
 

@@ -24,26 +24,26 @@ impl Renderer {
             return false;
         };
         // The change may come right before the end of the rendered audio, so the fade-out may need audio beyond that end.
-        let beyond = self.mixer.go_on();
+        let beyond = self.mixer.continuation();
         for tries_left in (0..TRIES).rev() {
             let old = self.history.take_back(frame);
             self.mixer.replace(|tail| old.sound(tail, &beyond));
-            let goes_on = self.render_instead(frame, realign, room, view, now_ns);
+            let goes_on = self.render_replacement(frame, realign, room, view, now_ns);
             // If there is never time enough, a click is better than the wrong song.
             let blocks = self.history.from(frame).map(|piece| &piece.block);
-            if self.line.replace(blocks, tries_left == 0) {
+            if self.ring.replace(blocks, tries_left == 0) {
                 self.jumps += u64::from(realign && goes_on);
                 break;
             }
             self.history.restore(old);
-            self.device_next = self.line.claimed();
+            self.device_next = self.ring.claimed();
             frame = self.reachable();
         }
         true
     }
 
     /// Renders the first new sound from `frame` on. Returns whether a song sounds before it.
-    fn render_instead(
+    fn render_replacement(
         &mut self,
         frame: u64,
         realign: bool,
@@ -73,16 +73,16 @@ impl Renderer {
     fn first_wrong(&self, room: &Room, changed: bool, realign: bool, now_ns: i64) -> Option<u64> {
         let reachable = self.reachable();
         let wrong = |piece: &RenderedBlock| {
-            if realign || (piece.wants_song() && self.song_is_here(piece, now_ns)) {
+            if realign || (piece.lacks_song() && self.song_is_available(piece, now_ns)) {
                 return Some(piece.block.start);
             }
-            piece.misfit(room).filter(|_| changed)
+            piece.first_mismatch(room).filter(|_| changed)
         };
         let frame = self.history.from(reachable).find_map(wrong)?;
         Some(frame.max(reachable))
     }
 
-    fn song_is_here(&self, piece: &RenderedBlock, now_ns: i64) -> bool {
+    fn song_is_available(&self, piece: &RenderedBlock, now_ns: i64) -> bool {
         let frame = piece.due.frame_at(piece.playhead).max(0.0) as u64;
         piece.due.sounding().is_some_and(|song| self.mixer.library.has(&song, frame, now_ns))
     }

@@ -5,7 +5,7 @@ mod changes;
 mod clocks;
 mod devices;
 mod holes;
-mod judged;
+mod real_songs;
 mod seams;
 
 use std::path::Path;
@@ -67,7 +67,7 @@ struct Sim {
     /// The true shared time of the device's frame 0, in seconds.
     began: f64,
     renderer: Renderer,
-    feed: RingReader,
+    reader: RingReader,
     /// What sounded, both channels mixed, with its true shared time in seconds.
     heard: Vec<(f64, f32)>,
 }
@@ -88,7 +88,7 @@ impl Sim {
     /// A room without songs.
     fn empty(device_ppm: f64) -> Self {
         let source = Arc::new(SongFiles::default());
-        let (line, feed) = ring(DEVICE_RATE, 1.0);
+        let (writer, reader) = ring(DEVICE_RATE, 1.0);
         let library = Library::new(source.clone(), true, true);
         let map = SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 0.0 };
         let created = EventKind::Created { code: RoomCode::from_random(7), name: "test".into() };
@@ -110,8 +110,8 @@ impl Sim {
             device_rate: DEVICE_RATE,
             device_ppm,
             began: 0.0,
-            renderer: Renderer::new(line, DEVICE_RATE, 0, library, 0),
-            feed,
+            renderer: Renderer::new(writer, DEVICE_RATE, 0, library, 0),
+            reader,
             heard: Vec::new(),
         }
     }
@@ -164,17 +164,17 @@ impl Sim {
     }
 
     fn run_until(&mut self, seconds: f64) {
-        while self.sounds(self.feed.next_frame()) < seconds {
+        while self.sounds(self.reader.next_frame()) < seconds {
             self.turn();
         }
     }
 
     fn turn(&mut self) {
-        let first = self.feed.next_frame();
+        let first = self.reader.next_frame();
         let at_ns = (self.sounds(first) * 1e9).round() as i64;
-        self.feed.stamp(PERIOD, at_ns);
+        self.reader.stamp(PERIOD, at_ns);
         let mut out = [0.0; PERIOD * CHANNELS];
-        self.feed.fill(&mut out);
+        self.reader.fill(&mut out);
         for (n, frame) in out.chunks_exact(CHANNELS).enumerate() {
             self.heard.push((self.sounds(first + n as u64), f32::midpoint(frame[0], frame[1])));
         }
@@ -200,8 +200,8 @@ impl Sim {
     fn worst(&self, from: f64, to: f64, breaks: &[f64]) -> f64 {
         let fading =
             |seconds: f64| breaks.iter().any(|at| (at - 0.0005..at + 0.006).contains(&seconds));
-        let judged = self.heard.iter().filter(|(at, _)| (from..to).contains(at) && !fading(*at));
-        judged.map(|(at, heard)| (f64::from(*heard) - self.due(*at)).abs()).fold(0.0, f64::max)
+        let compared = self.heard.iter().filter(|(at, _)| (from..to).contains(at) && !fading(*at));
+        compared.map(|(at, heard)| (f64::from(*heard) - self.due(*at)).abs()).fold(0.0, f64::max)
     }
 
     /// The largest step from one frame to the next in `from..to`. Music has steps below 0.05 here.
@@ -313,25 +313,25 @@ fn a_song_that_comes_late_is_joined_at_the_right_sample() {
 }
 
 #[test]
-fn after_a_standstill_it_sounds_where_it_is_due() {
+fn playback_is_in_sync_after_a_stall() {
     let mut sim = Sim::new(0.0, &[(44_100, 20.0)]);
     sim.run_until(3.0);
-    let stood = sim.sounds(sim.feed.next_frame());
-    sim.feed.skip_to(sim.feed.next_frame() + 2 * u64::from(DEVICE_RATE));
+    let stalled = sim.sounds(sim.reader.next_frame());
+    sim.reader.skip_to(sim.reader.next_frame() + 2 * u64::from(DEVICE_RATE));
     sim.run_until(7.0);
-    assert!(sim.worst(stood + 2.1, 7.0, &[]) < CLOSE);
+    assert!(sim.worst(stalled + 2.1, 7.0, &[]) < CLOSE);
     assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (1, 0));
 }
 
 #[test]
-fn a_slow_player_leaves_holes_but_stays_in_place() {
+fn a_slow_player_underruns_but_stays_in_sync() {
     let mut sim = Sim::new(0.0, &[(44_100, 20.0)]);
     sim.run_until(2.0);
     // The device goes on for 400 ms while the player does nothing.
     for _ in 0..38 {
-        let first = sim.feed.next_frame();
-        sim.feed.stamp(PERIOD, (sim.sounds(first) * 1e9) as i64);
-        sim.feed.fill(&mut [0.0; PERIOD * CHANNELS]);
+        let first = sim.reader.next_frame();
+        sim.reader.stamp(PERIOD, (sim.sounds(first) * 1e9) as i64);
+        sim.reader.fill(&mut [0.0; PERIOD * CHANNELS]);
     }
     sim.run_until(4.0);
     assert!(sim.worst(2.5, 4.0, &[]) < CLOSE);
@@ -339,7 +339,7 @@ fn a_slow_player_leaves_holes_but_stays_in_place() {
 }
 
 #[test]
-fn without_any_news_it_plays_on_into_the_next_song() {
+fn playback_continues_into_the_next_song_without_updates() {
     let mut sim = Sim::new(0.0, &[(44_100, 2.0), (48_000, 2.0)]);
     sim.run_until(2.0);
     sim.published = None;
@@ -354,7 +354,7 @@ fn the_report_tells_what_sounds() {
     // In this simulation CLOCK_MONOTONIC is the raw clock.
     let machine = jam_world::World::real().clock;
     let clocks = ClockPair::new(machine.as_ref(), || machine.mono_ns());
-    let now_ns = (sim.sounds(sim.feed.next_frame() - 300) * 1e9) as i64;
+    let now_ns = (sim.sounds(sim.reader.next_frame() - 300) * 1e9) as i64;
     let report = sim.renderer.report(now_ns, &clocks);
     assert_eq!(
         (report.state, report.song.map(|song| song.entry)),

@@ -50,7 +50,7 @@ fn off_db(in_rate: u32, out_rate: u32, hz: f64) -> f64 {
 }
 
 #[test]
-fn what_is_heard_passes_unchanged() {
+fn audible_frequencies_pass_unchanged() {
     for hz in [30.0, 1000.0, 5000.0, 10_000.0, 15_000.0, 19_000.0, 19_800.0] {
         for (in_rate, out_rate) in RATES.into_iter().filter(|rates| rates.0 >= 44_100) {
             let off = off_db(in_rate, out_rate, hz);
@@ -60,7 +60,7 @@ fn what_is_heard_passes_unchanged() {
 }
 
 #[test]
-fn what_can_not_be_represented_does_not_pass() {
+fn frequencies_above_nyquist_are_removed() {
     // These would alias to between 8 and 21.5 kHz.
     for hz in [26_500.0, 30_000.0, 40_000.0] {
         let mut resampler = Resampler::new(96_000, 48_000);
@@ -74,7 +74,7 @@ fn what_can_not_be_represented_does_not_pass() {
 }
 
 #[test]
-fn any_beginning_and_any_block_lie_where_the_books_say() {
+fn output_positions_are_exact_for_any_start_and_block_size() {
     for (in_rate, out_rate) in RATES {
         let mut resampler = Resampler::new(in_rate, out_rate);
         let nominal = f64::from(in_rate) / f64::from(out_rate);

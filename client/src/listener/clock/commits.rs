@@ -12,39 +12,39 @@ pub const BEHIND_MAX: Duration = Duration::from_secs(2);
 
 /// The commit indexes that leaders reported recently. The clock records them, and the room's follower reads them.
 #[derive(Debug, Default)]
-pub struct Commits(Mutex<Named>);
+pub struct Commits(Mutex<Reported>);
 
 #[derive(Debug, Default)]
-struct Named {
+struct Reported {
     /// The latest index that was reported at least [`BEHIND_MAX`] ago.
     due: u64,
     /// The more recent indexes, in order, with the times of their reports.
-    young: VecDeque<(Instant, u64)>,
+    recent: VecDeque<(Instant, u64)>,
 }
 
 impl Commits {
     /// Records that the leader reported `index` as its commit index at `at`. An index of 0 means that it reported none.
     pub fn name(&self, index: u64, at: Instant) {
-        let mut named = self.lock();
-        let last = named.young.back().map_or(named.due, |(_, last)| *last);
+        let mut reported = self.lock();
+        let last = reported.recent.back().map_or(reported.due, |(_, last)| *last);
         if index > last {
-            named.young.push_back((at, index));
+            reported.recent.push_back((at, index));
         }
     }
 
     /// The log index that a watch must have reached by `now`, or 0 if no report is old enough.
     pub fn due(&self, now: Instant) -> u64 {
-        let mut named = self.lock();
-        while let Some((at, index)) = named.young.front().copied()
+        let mut reported = self.lock();
+        while let Some((at, index)) = reported.recent.front().copied()
             && now.saturating_duration_since(at) >= BEHIND_MAX
         {
-            named.due = index;
-            named.young.pop_front();
+            reported.due = index;
+            reported.recent.pop_front();
         }
-        named.due
+        reported.due
     }
 
-    fn lock(&self) -> MutexGuard<'_, Named> {
+    fn lock(&self) -> MutexGuard<'_, Reported> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_named_two_seconds_ago_is_due() {
+    fn an_index_is_due_two_seconds_after_its_report() {
         let commits = Commits::default();
         let start = Instant::now();
         let after = |ms| start + Duration::from_millis(ms);

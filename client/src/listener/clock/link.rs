@@ -27,7 +27,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(1);
 const STABLE_AFTER: Duration = Duration::from_secs(5);
 
 /// The result of one burst of probes on a link.
-pub(super) struct Answer {
+pub(super) struct BurstResult {
     pub link: LinkId,
     /// The burst, or the reason why the node did not answer.
     pub burst: Result<Burst, String>,
@@ -40,7 +40,7 @@ pub(super) struct Link {
     pub policy: watch::Receiver<ProbePolicy>,
     pub report: watch::Receiver<Option<ListenerReport>>,
     pub played_on: Arc<PlayedOn>,
-    pub answers: mpsc::Sender<Answer>,
+    pub answers: mpsc::Sender<BurstResult>,
 }
 
 impl Link {
@@ -50,7 +50,7 @@ impl Link {
         loop {
             let began = Instant::now();
             let Err(why) = self.connected().await else { return };
-            if !self.tell(Err(why)).await {
+            if !self.send_result(Err(why)).await {
                 return;
             }
             if began.elapsed() >= STABLE_AFTER {
@@ -59,10 +59,10 @@ impl Link {
             let pause = Prober::retry_pause(*self.policy.borrow());
             // Jitter, so that listeners who lost the same node don't come back in step.
             let pause = pause.mul_f64(rand::random_range(0.7..1.0));
-            if !self.rest_until(Instant::now() + pause).await {
+            if !self.pause_until(Instant::now() + pause).await {
                 return;
             }
-            // Losing the leader changes the policy, which ends the rest above at once.
+            // Losing the leader changes the policy, which ends the pause above at once.
             sleep_until(began + backoff.next_pause(BACKOFF_MAX)).await;
         }
     }
@@ -84,7 +84,7 @@ impl Link {
                 reported = Some(began);
             }
             let burst = exchange.burst(report).await?;
-            if !self.tell(Ok(burst)).await || !self.rest_until(began + pause).await {
+            if !self.send_result(Ok(burst)).await || !self.pause_until(began + pause).await {
                 return Ok(());
             }
         }
@@ -110,12 +110,12 @@ impl Link {
     }
 
     /// Sends a result to the clock task. Returns `false` if that task has ended.
-    async fn tell(&self, burst: Result<Burst, String>) -> bool {
-        self.answers.send(Answer { link: self.id, burst }).await.is_ok()
+    async fn send_result(&self, burst: Result<Burst, String>) -> bool {
+        self.answers.send(BurstResult { link: self.id, burst }).await.is_ok()
     }
 
     /// Sleeps until `until`, or until the policy changes. Returns `false` if the clock task has ended.
-    async fn rest_until(&mut self, until: Instant) -> bool {
+    async fn pause_until(&mut self, until: Instant) -> bool {
         tokio::select! {
             () = sleep_until(until) => true,
             changed = self.policy.changed() => {

@@ -20,7 +20,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::ClockConfig;
-use super::link::{Answer, Link};
+use super::link::{BurstResult, Link};
 use super::played_on::PlayedOn;
 use crate::audio::clocks::{differ, slept_ns};
 use crate::audio::{ClockStanding, ClockView};
@@ -43,10 +43,10 @@ pub(super) async fn run(config: ClockConfig, mut until: oneshot::Receiver<()>) {
     loop {
         task.update_links(&answers);
         tokio::select! {
-            Some(answer) = answered.recv() => task.take(answer),
+            Some(answer) = answered.recv() => task.handle_result(answer),
             _ = tick.tick() => {
                 task.publish();
-                task.tell_if_unheard();
+                task.report_if_unheard();
             }
             _ = &mut until => break,
         }
@@ -64,7 +64,7 @@ struct ClockTask {
     choice: Choice,
     edge_time: EdgeTime,
     slept_ns: i64,
-    told_of_stranger: bool,
+    reported_foreign_node: bool,
     silence: LeaderSilence,
     played_on: Arc<PlayedOn>,
 }
@@ -81,7 +81,7 @@ impl ClockTask {
             links: Links::default(),
             choice: Choice::default(),
             edge_time: EdgeTime::default(),
-            told_of_stranger: false,
+            reported_foreign_node: false,
             silence: LeaderSilence::new(Instant::now()),
             played_on: Arc::default(),
         }
@@ -94,7 +94,7 @@ impl ClockTask {
     }
 
     /// Opens and closes links, and tells them what to do.
-    fn update_links(&mut self, answers: &mpsc::Sender<Answer>) {
+    fn update_links(&mut self, answers: &mpsc::Sender<BurstResult>) {
         let nodes = &self.config.nodes;
         let source = self.source();
         let wanted = self.choice.update(&Situation {
@@ -127,25 +127,27 @@ impl ClockTask {
         }
     }
 
-    fn take(&mut self, Answer { link, burst }: Answer) {
+    fn handle_result(&mut self, BurstResult { link, burst }: BurstResult) {
         let Some(address) = self.links.address(link).cloned() else { return };
         match burst {
-            Ok(burst) if burst.last.cluster_id != self.config.cluster => self.ignore(&address),
+            Ok(burst) if burst.last.cluster_id != self.config.cluster => {
+                self.ignore_foreign_node(&address)
+            }
             Ok(Burst { last, .. })
                 if place::is_edge(last.node)
                     && (last.epoch == 0 || last.error_bound_ns == i64::MAX) =>
             {
                 self.miss(link, &address, "it does not know the time".to_owned());
             }
-            Ok(burst) => self.take_burst(link, &address, burst),
+            Ok(burst) => self.handle_burst(link, &address, burst),
             Err(why) => self.miss(link, &address, why),
         }
         self.publish();
     }
 
-    fn ignore(&mut self, address: &Address) {
+    fn ignore_foreign_node(&mut self, address: &Address) {
         self.config.nodes.shun(address);
-        if !std::mem::replace(&mut self.told_of_stranger, true) {
+        if !std::mem::replace(&mut self.reported_foreign_node, true) {
             let trouble = format!("the node at {address} belongs to another cluster; ignoring it");
             self.config.reporter.tell(News::Trouble(trouble));
         }
@@ -159,12 +161,12 @@ impl ClockTask {
             false => self.config.nodes.shun(address),
         }
         if let Some(change) = self.follower.miss(link) {
-            self.tell(change);
+            self.report_change(change);
         }
     }
 
-    fn take_burst(&mut self, link: LinkId, address: &Address, mut burst: Burst) {
-        self.check_pace(link, address, &burst);
+    fn handle_burst(&mut self, link: LinkId, address: &Address, mut burst: Burst) {
+        self.check_responsiveness(link, address, &burst);
         let nodes = &self.config.nodes;
         let last = &mut burst.last;
         let raw_ns = self.machine.raw_ns();
@@ -194,21 +196,21 @@ impl ClockTask {
             parse_all(&last.members).into_iter().for_each(|member| nodes.learn(member));
         }
         for change in self.follower.observe(link, &burst, raw_ns) {
-            self.tell(change);
+            self.report_change(change);
         }
     }
 
     /// Leaves a slow edge, and returns to one that works again.
-    fn check_pace(&mut self, link: LinkId, address: &Address, burst: &Burst) {
+    fn check_responsiveness(&mut self, link: LinkId, address: &Address, burst: &Burst) {
         let nodes = &self.config.nodes;
-        let pace = self.links.answered(link, burst);
+        let responsiveness = self.links.answered(link, burst);
         let is_candidate = self.choice.candidate.as_ref() == Some(address);
-        if pace.is_slow() && self.choice.edge.as_ref() == Some(address) {
+        if responsiveness.is_slow() && self.choice.edge.as_ref() == Some(address) {
             nodes.leave(address, Departure::Slow);
-        } else if is_candidate && !pace.is_prompt() {
+        } else if is_candidate && !responsiveness.is_prompt() {
             nodes.shun(address);
         } else if is_candidate
-            && pace.is_proven()
+            && responsiveness.is_proven()
             && let Some(home) = nodes.best_first().first()
         {
             nodes.leave(home, Departure::Return);
@@ -216,7 +218,7 @@ impl ClockTask {
     }
 
     /// Reports a leader change, unless it involves an edge, since edges do not lead.
-    fn tell(&self, change: LeaderChange) {
+    fn report_change(&self, change: LeaderChange) {
         let nodes = match change {
             LeaderChange::Answers(source) => [source.node; 2],
             LeaderChange::Lost(node) => [node; 2],
@@ -227,17 +229,17 @@ impl ClockTask {
         }
     }
 
-    fn tell_if_unheard(&mut self) {
+    fn report_if_unheard(&mut self) {
         let mut all = self.config.nodes.all().to_vec();
         all.retain(|address| self.links.has(address));
-        if let Some(why) = self.silence.look(self.follower.hears_leader(), &all, Instant::now()) {
+        if let Some(why) = self.silence.check(self.follower.hears_leader(), &all, Instant::now()) {
             let has_time = self.config.view.load().is_some();
             self.config.reporter.tell(News::Unheard { why, has_time });
         }
     }
 
     fn publish(&mut self) {
-        self.notice_sleep();
+        self.reset_after_suspend();
         let sounding = self.config.sounding.load(Ordering::Relaxed);
         let raw_ns = self.machine.raw_ns();
         self.played_on.tick(raw_ns, sounding);
@@ -252,7 +254,7 @@ impl ClockTask {
     }
 
     /// Starts over after a suspend. The raw clock stops during one, which invalidates all earlier measurements.
-    fn notice_sleep(&mut self) {
+    fn reset_after_suspend(&mut self) {
         let slept_ns = slept_ns(self.machine.as_ref());
         if differ(slept_ns, self.slept_ns) {
             self.follower.forget();
@@ -307,9 +309,11 @@ mod tests {
         let link = LinkId(0);
         let answers = mpsc::channel(1).0;
         task.update_links(&answers);
-        let stranger =
-            TimeReply { cluster_id: vec![9], leads: true, term: 1, ..Default::default() };
-        task.take(Answer { link, burst: Ok(Burst { last: stranger, ..Burst::default() }) });
+        let foreign = TimeReply { cluster_id: vec![9], leads: true, term: 1, ..Default::default() };
+        task.handle_result(BurstResult {
+            link,
+            burst: Ok(Burst { last: foreign, ..Burst::default() }),
+        });
         task.update_links(&answers);
         assert!(view.load().is_none());
         let Ok(News::Trouble(told)) = news.try_recv() else { panic!("it is told") };

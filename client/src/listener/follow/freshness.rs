@@ -46,12 +46,12 @@ impl Freshness {
 
 /// Schedules the searches for another node.
 #[derive(Debug, Default)]
-pub(super) struct Leaving {
+pub(super) struct SearchSchedule {
     next: Option<Instant>,
     backoff: Backoff,
 }
 
-impl Leaving {
+impl SearchSchedule {
     /// Whether it is time to search for another node. `jitter` is from 0 to 1.
     pub fn is_due(&mut self, outdated: bool, now: Instant, jitter: f64) -> bool {
         if !outdated {
@@ -83,27 +83,27 @@ mod tests {
     }
 
     #[test]
-    fn a_node_of_the_build_before_is_not_called_late() {
+    fn a_node_that_reports_no_index_never_lags() {
         let mut node = Freshness::of_hello(None, 0);
         node.reach(3);
         assert_eq!(node.outdated(90), None);
     }
 
     #[test]
-    fn one_leaves_after_a_moment_and_asks_again_ever_more_rarely() {
-        let mut leaving = Leaving::default();
+    fn searches_start_after_a_jitter_and_back_off() {
+        let mut schedule = SearchSchedule::default();
         let start = Instant::now();
         let after = |ms| start + Duration::from_millis(ms);
-        assert!(!leaving.is_due(false, start, 0.5));
-        assert!(!leaving.is_due(true, start, 0.5));
-        assert!(!leaving.is_due(true, after(499), 0.0));
-        assert!(leaving.is_due(true, after(500), 0.0));
-        assert!(!leaving.is_due(true, after(1499), 0.0), "not at once again");
-        let asked = (1500..60_000).filter(|ms| leaving.is_due(true, after(*ms), 0.0)).count();
+        assert!(!schedule.is_due(false, start, 0.5));
+        assert!(!schedule.is_due(true, start, 0.5));
+        assert!(!schedule.is_due(true, after(499), 0.0));
+        assert!(schedule.is_due(true, after(500), 0.0));
+        assert!(!schedule.is_due(true, after(1499), 0.0), "not at once again");
+        let asked = (1500..60_000).filter(|ms| schedule.is_due(true, after(*ms), 0.0)).count();
         assert!((10..30).contains(&asked), "{asked}");
         // The node has recovered, so the schedule starts over.
-        assert!(!leaving.is_due(false, after(60_000), 0.0));
-        assert!(!leaving.is_due(true, after(60_001), 1.0));
-        assert!(leaving.is_due(true, after(61_001), 0.0));
+        assert!(!schedule.is_due(false, after(60_000), 0.0));
+        assert!(!schedule.is_due(true, after(60_001), 1.0));
+        assert!(schedule.is_due(true, after(61_001), 0.0));
     }
 }

@@ -58,12 +58,13 @@ pub(super) struct Search {
 impl Search {
     /// Returns the first node that is up to date, or else one that answers at all.
     pub async fn any(self) -> Result<Watch, Ended> {
-        let (found, rest) = self.among(self.nodes.best_first(), BETTER_NODE_TIMEOUT).await;
-        match (found, rest) {
+        let (found, fallbacks) =
+            self.ask_in_order(self.nodes.best_first(), BETTER_NODE_TIMEOUT).await;
+        match (found, fallbacks) {
             (Some(watch), _) => Ok(watch),
-            (None, Rest { outdated: Some(watch), .. }) => Ok(watch),
-            (None, Rest { refused: Some(failure), .. }) => Err(Ended::Refused(failure)),
-            (None, Rest { lost, .. }) => {
+            (None, Fallbacks { outdated: Some(watch), .. }) => Ok(watch),
+            (None, Fallbacks { refused: Some(failure), .. }) => Err(Ended::Refused(failure)),
+            (None, Fallbacks { lost, .. }) => {
                 Err(Ended::Lost(lost.unwrap_or_else(|| "no node is known".to_owned())))
             }
         }
@@ -73,12 +74,16 @@ impl Search {
     pub async fn better_than(self, current: Address) -> Option<Watch> {
         let mut order = self.nodes.best_first();
         order.retain(|address| *address != current);
-        self.among(order, FIRST_ANSWER_TIMEOUT).await.0
+        self.ask_in_order(order, FIRST_ANSWER_TIMEOUT).await.0
     }
 
-    /// Asks the nodes in order, with staggered starts. Gives up `patience` after the first answer from an outdated node.
-    async fn among(&self, order: Vec<Address>, patience: Duration) -> (Option<Watch>, Rest) {
-        let mut rest = Rest::default();
+    /// Asks the nodes in order, with staggered starts. Gives up `grace` after the first answer from an outdated node.
+    async fn ask_in_order(
+        &self,
+        order: Vec<Address>,
+        grace: Duration,
+    ) -> (Option<Watch>, Fallbacks) {
+        let mut fallbacks = Fallbacks::default();
         let mut until: Option<Instant> = None;
         let mut waiting = order.into_iter();
         let mut asking = FuturesUnordered::new();
@@ -97,24 +102,25 @@ impl Search {
                 answer = next => answer,
                 () = sleep(ATTEMPT_DELAY), if waiting.len() > 0 => continue,
             };
-            let Some(answer) = answer else { return (None, rest) };
+            let Some(answer) = answer else { return (None, fallbacks) };
             match answer {
                 Ok(watch) => match watch.freshness.outdated(self.commits.due(Instant::now())) {
-                    None => return (Some(watch), rest),
+                    None => return (Some(watch), fallbacks),
                     Some(why) => {
-                        until.get_or_insert(Instant::now() + patience);
-                        rest.put_aside(watch, why, &self.nodes);
+                        until.get_or_insert(Instant::now() + grace);
+                        fallbacks.keep_outdated(watch, why, &self.nodes);
                     }
                 },
-                Err(Ended::Lost(why)) => rest.lost = Some(why),
-                Err(Ended::Refused(failure)) => rest.refused = Some(failure),
+                Err(Ended::Lost(why)) => fallbacks.lost = Some(why),
+                Err(Ended::Refused(failure)) => fallbacks.refused = Some(failure),
             }
         }
     }
 
     async fn ask(&self, address: Address) -> Result<Watch, Ended> {
         let dialed = self.nodes.dialer().dial_stream(&address, HOME).await;
-        let (connection, door) = dialed.map_err(|no_answer| Ended::Lost(no_answer.to_string()))?;
+        let (connection, client) =
+            dialed.map_err(|no_answer| Ended::Lost(no_answer.to_string()))?;
         let greeted = async {
             let mut rooms =
                 RoomsClient::new(connection).max_decoding_message_size(SNAPSHOT_BYTES_MAX);
@@ -137,20 +143,20 @@ impl Search {
             return Err(Ended::Lost(why));
         }
         let freshness = Freshness::of_hello(hello.stale_ms, hello.applied);
-        Ok(Watch { address, client: door, node, cluster: hello.cluster_id, freshness, stream })
+        Ok(Watch { address, client, node, cluster: hello.cluster_id, freshness, stream })
     }
 }
 
 /// Answers that were not good enough.
 #[derive(Default)]
-struct Rest {
+struct Fallbacks {
     outdated: Option<Watch>,
     refused: Option<Failure>,
     lost: Option<String>,
 }
 
-impl Rest {
-    fn put_aside(&mut self, watch: Watch, why: Outdated, nodes: &NodeDirectory) {
+impl Fallbacks {
+    fn keep_outdated(&mut self, watch: Watch, why: Outdated, nodes: &NodeDirectory) {
         nodes.shun(&watch.address);
         // A node that hears the leader catches up by itself.
         if self.outdated.is_none() || why == Outdated::Lags {

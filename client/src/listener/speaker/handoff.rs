@@ -43,7 +43,7 @@ pub(super) struct Handoff {
     pub list: wire::SpeakerList,
     pub window: Window,
     /// Set if the speaker is to take the sound once it is ready. `true` means that the other speakers keep playing.
-    pub wish: Option<bool>,
+    pub take_when_ready: Option<bool>,
     /// Volumes that were set here and are not confirmed, by speaker.
     pub levels: BTreeMap<String, Level>,
     taking: Option<wire::TakeSoundRequest>,
@@ -54,7 +54,7 @@ impl Handoff {
     pub fn new(own: wire::AttachSpeakerRequest) -> Self {
         let window = if own.sounds { Window::ALWAYS } else { Window::NEVER };
         let (list, levels) = Default::default();
-        Self { own, list, window, wish: None, levels, taking: None, takes: 0 }
+        Self { own, list, window, take_when_ready: None, levels, taking: None, takes: 0 }
     }
 
     /// This speaker's row.
@@ -68,7 +68,7 @@ impl Handoff {
     }
 
     pub fn is_taking(&self) -> bool {
-        self.wish.is_some() || self.taking.is_some()
+        self.take_when_ready.is_some() || self.taking.is_some()
     }
 
     pub fn level(&self, id: &str) -> Level {
@@ -79,7 +79,7 @@ impl Handoff {
     }
 
     /// Applies a received list. `now` is `None` while the time is unknown, when nothing sounds anyway.
-    pub fn hear(&mut self, list: wire::SpeakerList, now: Option<SharedTime>) {
+    pub fn apply_list(&mut self, list: wire::SpeakerList, now: Option<SharedTime>) {
         if list.revision < self.list.revision {
             return;
         }
@@ -113,7 +113,9 @@ impl Handoff {
             return Some(Request::Attach(self.own.clone()));
         };
         let asked = (listed.asked_room == self.own.room).then_some(listed.asked_also);
-        if let (None, Some(also), Some(ready)) = (&self.taking, self.wish.or(asked), ready) {
+        if let (None, Some(also), Some(ready)) =
+            (&self.taking, self.take_when_ready.or(asked), ready)
+        {
             self.take(also, ready);
         }
         self.taking.clone().map(Request::Take).or_else(|| {
@@ -149,7 +151,7 @@ impl Handoff {
         if opens_first {
             self.window.open(SharedTime::from_millis(at_ms), now);
         }
-        (self.wish, self.takes) = (None, self.takes + 1);
+        (self.take_when_ready, self.takes) = (None, self.takes + 1);
         let speaker = self.own.speaker.clone();
         let take = self.takes;
         self.taking = Some(wire::TakeSoundRequest { speaker, take, at_ms, also, delay_ms });
@@ -171,8 +173,8 @@ mod tests {
 
     fn taking(also: bool) -> Handoff {
         let mut handoff = Handoff::new(wire::AttachSpeakerRequest::default());
-        handoff.hear(list(1, 0, false, 0), None);
-        handoff.wish = Some(also);
+        handoff.apply_list(list(1, 0, false, 0), None);
+        handoff.take_when_ready = Some(also);
         assert_eq!((handoff.next(None), handoff.window.is_open()), (None, false));
         let sent = handoff.next(Some(Ready { now: SharedTime::from_millis(1_000), delay_ms: 20 }));
         assert!(matches!(sent, Some(Request::Take(take)) if take.at_ms == 1_120));
@@ -182,10 +184,10 @@ mod tests {
     #[test]
     fn it_sounds_without_an_answer_until_another_speaker_takes_over() {
         let mut handoff = taking(false);
-        handoff.hear(list(2, 0, false, 0), None);
+        handoff.apply_list(list(2, 0, false, 0), None);
         assert!(handoff.window.is_open());
-        handoff.hear(list(4, 1, false, 2_000), None);
-        handoff.hear(list(3, 1, true, 1_120), None);
+        handoff.apply_list(list(4, 1, false, 2_000), None);
+        handoff.apply_list(list(3, 1, true, 1_120), None);
         let Window { from, until, .. } = handoff.window;
         assert_eq!((from.as_millis(), until.as_millis()), (1_120, 2_000));
     }
@@ -195,7 +197,7 @@ mod tests {
         let mut handoff = taking(false);
         let sounds = [1_100, 1_130, 400].map(SharedTime::from_millis).map(|now| {
             handoff.advance(Some(now));
-            handoff.hear(list(2, 1, true, 1_120), Some(now));
+            handoff.apply_list(list(2, 1, true, 1_120), Some(now));
             handoff.window.contains(now)
         });
         assert_eq!(sounds, [false, true, true]);
@@ -205,7 +207,7 @@ mod tests {
     fn an_added_speaker_waits_for_the_answer() {
         let mut handoff = taking(true);
         assert!(!handoff.window.is_open());
-        handoff.hear(list(2, 1, true, 1_120), None);
+        handoff.apply_list(list(2, 1, true, 1_120), None);
         assert!(handoff.window.is_open() && !handoff.is_taking());
     }
 }

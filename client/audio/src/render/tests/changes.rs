@@ -11,7 +11,7 @@ const LEAD: f64 = 0.06;
 impl Sim {
     /// Simulates a key press whose event arrives at once. Returns when it takes effect.
     fn press(&mut self, kind: EventKind) -> f64 {
-        let takes_effect = self.sounds(self.feed.next_frame()) + LEAD;
+        let takes_effect = self.sounds(self.reader.next_frame()) + LEAD;
         self.event(takes_effect, kind);
         self.publish();
         takes_effect
@@ -102,7 +102,7 @@ struct SlowSound {
 
 /// The device while the player is busy, and how many periods it is to consume meanwhile.
 struct Busy {
-    feed: Option<RingReader>,
+    reader: Option<RingReader>,
     periods: u32,
     heard: Vec<f32>,
 }
@@ -134,14 +134,14 @@ impl SampleSource for SlowSound {
     fn read(&mut self, out: &mut [f32]) -> usize {
         let mut busy = self.busy.lock().expect("nobody panicked");
         while busy.periods > 0
-            && let Some(mut feed) = busy.feed.take()
+            && let Some(mut reader) = busy.reader.take()
         {
             let mut sound = [0.0; PERIOD * CHANNELS];
-            let at_ns = feed.next_frame() as f64 * 1e9 / f64::from(DEVICE_RATE);
-            feed.stamp(PERIOD, at_ns.round() as i64);
-            feed.fill(&mut sound);
+            let at_ns = reader.next_frame() as f64 * 1e9 / f64::from(DEVICE_RATE);
+            reader.stamp(PERIOD, at_ns.round() as i64);
+            reader.fill(&mut sound);
             busy.heard.extend(sound.iter().step_by(CHANNELS));
-            (busy.feed, busy.periods) = (Some(feed), busy.periods - 1);
+            (busy.reader, busy.periods) = (Some(reader), busy.periods - 1);
         }
         drop(busy);
         self.sound.read(out)
@@ -155,7 +155,7 @@ impl SampleSource for SlowSound {
 #[test]
 fn a_device_that_is_quicker_than_the_player_plays_on_until_there_is_new_sound() {
     let mut sim = Sim::new(0.0, &[(48_000, 30.0)]);
-    let busy = Arc::new(Mutex::new(Busy { feed: None, periods: 0, heard: Vec::new() }));
+    let busy = Arc::new(Mutex::new(Busy { reader: None, periods: 0, heard: Vec::new() }));
     let songs = SlowSongs(sim.songs.clone(), busy.clone());
     sim.renderer.mixer.library = Library::new(Arc::new(songs), true, true);
     sim.run_until(3.0);
@@ -163,15 +163,18 @@ fn a_device_that_is_quicker_than_the_player_plays_on_until_there_is_new_sound() 
     sim.event(3.0, EventKind::Sought { entry: EntryId(1), position: Flicks::from_secs(9) });
     sim.publish();
     let (_, spare) = ring(DEVICE_RATE, 1.0);
-    let first = sim.feed.next_frame();
-    *busy.lock().expect("nobody panicked") =
-        Busy { feed: Some(std::mem::replace(&mut sim.feed, spare)), periods: 3, heard: Vec::new() };
+    let first = sim.reader.next_frame();
+    *busy.lock().expect("nobody panicked") = Busy {
+        reader: Some(std::mem::replace(&mut sim.reader, spare)),
+        periods: 3,
+        heard: Vec::new(),
+    };
     let room = sim.published.clone();
     let now_ns = (sim.sounds(first) * 1e9) as i64;
     sim.renderer.advance(room, Some(Arc::new(sim.view)), now_ns, now_ns);
     let mut busy = busy.lock().expect("nobody panicked");
     assert_eq!(busy.periods, 0);
-    sim.feed = busy.feed.take().expect("it was given back");
+    sim.reader = busy.reader.take().expect("it was given back");
     let heard: Vec<f32> = std::mem::take(&mut busy.heard);
     drop(busy);
     sim.heard.extend((first..).zip(heard).map(|(n, heard)| (n as f64 / 48_000.0, heard)));
@@ -181,7 +184,7 @@ fn a_device_that_is_quicker_than_the_player_plays_on_until_there_is_new_sound() 
             && (f64::from(*heard) - sim.due(*at)).abs() < 1e-3
             && sim.worst(*at, *at + 0.05, &[]) < CLOSE
     });
-    let changed = changed.expect("the new place is heard").0;
+    let changed = changed.expect("the new position is heard").0;
     assert!((3.03..3.08).contains(&changed), "from {changed} on");
     assert!(sim.steepest(2.5, 4.0) < 0.1, "{}", sim.steepest(2.5, 4.0));
     assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (0, 0));

@@ -6,10 +6,10 @@ use crate::Silence;
 impl Sim {
     /// Switches to another device.
     fn plug(&mut self, rate: u32, ppm: f64) {
-        let now = self.sounds(self.feed.next_frame());
-        let (line, feed) = ring(rate, 1.0);
-        (self.feed, self.device_rate, self.device_ppm, self.began) = (feed, rate, ppm, now);
-        self.renderer.attach(line, rate, 0);
+        let now = self.sounds(self.reader.next_frame());
+        let (writer, reader) = ring(rate, 1.0);
+        (self.reader, self.device_rate, self.device_ppm, self.began) = (reader, rate, ppm, now);
+        self.renderer.attach(writer, rate, 0);
     }
 
     /// Whether the output was silent between two times in seconds.
@@ -19,7 +19,7 @@ impl Sim {
 }
 
 #[test]
-fn any_rate_will_do() {
+fn any_device_rate_plays_in_sync() {
     for rate in [8_000, 44_100, 88_200, 96_000, 192_000] {
         let mut sim = Sim::empty(40.0);
         sim.plug(rate, 40.0);
@@ -41,10 +41,10 @@ fn any_rate_will_do() {
 }
 
 #[test]
-fn another_device_goes_on_where_the_song_is_by_then() {
+fn a_new_device_resumes_at_the_current_position() {
     let mut sim = Sim::new(80.0, &[(44_100, 20.0)]);
     sim.run_until(5.0);
-    let pulled = sim.sounds(sim.feed.next_frame());
+    let pulled = sim.sounds(sim.reader.next_frame());
     sim.plug(44_100, -90.0);
     sim.run_until(9.0);
     // Audio returns within a tenth of a second, and the controller removes the drift that the first stamp can't reveal.
@@ -55,13 +55,13 @@ fn another_device_goes_on_where_the_song_is_by_then() {
 }
 
 #[test]
-fn sound_that_goes_to_another_output_is_placed_anew_and_is_no_underrun() {
+fn a_move_to_another_output_realigns_without_an_underrun() {
     let mut sim = Sim::new(0.0, &[(44_100, 20.0)]);
     sim.run_until(3.0);
     // From now on each frame sounds 30 ms later.
-    let moved = sim.sounds(sim.feed.next_frame());
+    let moved = sim.sounds(sim.reader.next_frame());
     sim.began += 0.03;
-    sim.feed.xruns().moved();
+    sim.reader.xruns().moved();
     sim.run_until(6.0);
     assert!(sim.worst(moved + 0.1, 6.0, &[]) < CLOSE, "{}", sim.worst(moved + 0.1, 6.0, &[]));
     assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (0, 0));
@@ -72,7 +72,7 @@ fn after_a_sleep_it_is_silent_until_the_time_is_known() {
     let mut sim = Sim::new(20.0, &[(44_100, 30.0)]);
     sim.run_until(3.0);
     // While the machine slept the others played on for 10 seconds, and its clocks stood still.
-    let woke = sim.sounds(sim.feed.next_frame());
+    let woke = sim.sounds(sim.reader.next_frame());
     sim.knows_time = false;
     sim.run_until(4.0);
     // What the device had taken already can't be taken back.
@@ -93,7 +93,7 @@ fn every_silence_is_counted_whatever_causes_it() {
     sim.run_until(3.0);
     assert_eq!(sim.renderer.silence(), Silence::default(), "the start is none");
     // The device runs on while the player is stalled.
-    sim.feed.skip_to(sim.feed.next_frame() + u64::from(DEVICE_RATE) / 2);
+    sim.reader.skip_to(sim.reader.next_frame() + u64::from(DEVICE_RATE) / 2);
     sim.run_until(6.0);
     // Shared time is unknown.
     sim.knows_time = false;
@@ -121,7 +121,7 @@ fn every_silence_is_counted_whatever_causes_it() {
 }
 
 #[test]
-fn a_pause_and_a_dry_queue_are_no_silence() {
+fn a_pause_and_an_empty_queue_do_not_count_as_silence() {
     let mut sim = Sim::new(0.0, &[(44_100, 4.0)]);
     sim.run_until(2.0);
     sim.event(2.5, EventKind::Paused { nobody_listening: false });

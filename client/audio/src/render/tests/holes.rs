@@ -71,7 +71,7 @@ fn a_hole_in_a_song_is_called_starved() {
     let clocks = ClockPair::new(machine.as_ref(), || machine.mono_ns());
     let state = |sim: &mut Sim, at: f64| {
         sim.run_until(at);
-        let now_ns = (sim.sounds(sim.feed.next_frame() - 300) * 1e9) as i64;
+        let now_ns = (sim.sounds(sim.reader.next_frame() - 300) * 1e9) as i64;
         sim.renderer.report(now_ns, &clocks).state
     };
     assert_eq!(state(&mut sim, 2.8), PlayerState::Playing);

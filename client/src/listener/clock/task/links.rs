@@ -27,19 +27,19 @@ pub(super) struct Links {
 struct Open {
     address: Address,
     task: AbortHandle,
-    pace: Pace,
+    responsiveness: Responsiveness,
 }
 
 /// How a node has answered since it last failed.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Pace {
+pub(super) struct Responsiveness {
     slowest_ns: Option<i64>,
     /// One bit for each recent burst.
     slow_bursts: u8,
     prompt_since: Option<Instant>,
 }
 
-impl Pace {
+impl Responsiveness {
     pub fn is_slow(self) -> bool {
         self.slow_bursts.count_ones() >= SLOW_BURSTS
     }
@@ -69,7 +69,7 @@ impl Links {
         let id = link.id;
         let address = link.address.clone();
         let task = self.tasks.spawn(link.run());
-        self.open.insert(id, Open { address, task, pace: Pace::default() });
+        self.open.insert(id, Open { address, task, responsiveness: Responsiveness::default() });
     }
 
     pub fn close_except(&mut self, wanted: &BTreeSet<Address>) {
@@ -85,20 +85,25 @@ impl Links {
 
     pub fn failed(&mut self, link: LinkId) {
         if let Some(open) = self.open.get_mut(&link) {
-            open.pace = Pace::default();
+            open.responsiveness = Responsiveness::default();
         }
     }
 
     /// Compares a burst with the last one of the quickest other link.
-    pub fn answered(&mut self, link: LinkId, burst: &Burst) -> Pace {
+    pub fn answered(&mut self, link: LinkId, burst: &Burst) -> Responsiveness {
         let others = self.open.iter().filter(|(id, _)| **id != link);
-        let other_ns = others.filter_map(|(_, open)| open.pace.slowest_ns).min();
-        let Some(Open { pace, .. }) = self.open.get_mut(&link) else { return Pace::default() };
-        pace.slowest_ns = burst.probes.iter().map(|probe| probe.back_ns - probe.sent_ns).max();
-        let is_slow = other_ns.is_some_and(|ns| pace.slowest_ns > Some(SLOW_MARGIN_NS + 2 * ns));
-        pace.slow_bursts = (pace.slow_bursts << 1) | u8::from(is_slow);
-        pace.prompt_since = (!is_slow).then_some(pace.prompt_since.unwrap_or_else(Instant::now));
-        *pace
+        let other_ns = others.filter_map(|(_, open)| open.responsiveness.slowest_ns).min();
+        let Some(Open { responsiveness, .. }) = self.open.get_mut(&link) else {
+            return Responsiveness::default();
+        };
+        responsiveness.slowest_ns =
+            burst.probes.iter().map(|probe| probe.back_ns - probe.sent_ns).max();
+        let is_slow =
+            other_ns.is_some_and(|ns| responsiveness.slowest_ns > Some(SLOW_MARGIN_NS + 2 * ns));
+        responsiveness.slow_bursts = (responsiveness.slow_bursts << 1) | u8::from(is_slow);
+        responsiveness.prompt_since =
+            (!is_slow).then_some(responsiveness.prompt_since.unwrap_or_else(Instant::now));
+        *responsiveness
     }
 
     pub async fn shutdown(mut self) {

@@ -11,9 +11,9 @@ use tokio::time::Instant;
 use crate::net::news::Unheard;
 
 /// The silence is reported after this time. Elections take less, and users have not started to wonder yet.
-const TELL_AFTER: Duration = Duration::from_millis(1500);
+const REPORT_AFTER: Duration = Duration::from_millis(1500);
 /// While the silence lasts, it is reported again only if its cause has changed, and at most this often.
-const TELL_AGAIN_AFTER: Duration = Duration::from_secs(10);
+const REPORT_AGAIN_AFTER: Duration = Duration::from_secs(10);
 /// A node whose last answer is older than this counts as silent.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 
@@ -55,18 +55,18 @@ impl LeaderSilence {
 
     /// Records whether the leader answers now. If it has been silent for long enough, returns the diagnosis to report, which
     /// covers the nodes in `all`.
-    pub fn look(&mut self, is_heard: bool, all: &[Address], now: Instant) -> Option<Unheard> {
+    pub fn check(&mut self, is_heard: bool, all: &[Address], now: Instant) -> Option<Unheard> {
         if is_heard {
             (self.since, self.told) = (None, None);
             return None;
         }
         let since = *self.since.get_or_insert(now);
-        if now.saturating_duration_since(since) < TELL_AFTER {
+        if now.saturating_duration_since(since) < REPORT_AFTER {
             return None;
         }
-        let unheard = self.why(all, now);
+        let unheard = self.diagnose(all, now);
         let is_new = self.told.as_ref().is_none_or(|(at, told)| {
-            *told != unheard && now.saturating_duration_since(*at) >= TELL_AGAIN_AFTER
+            *told != unheard && now.saturating_duration_since(*at) >= REPORT_AGAIN_AFTER
         });
         if !is_new {
             return None;
@@ -75,8 +75,8 @@ impl LeaderSilence {
         Some(unheard)
     }
 
-    fn why(&self, all: &[Address], now: Instant) -> Unheard {
-        let is_here = |address: &Address| {
+    fn diagnose(&self, all: &[Address], now: Instant) -> Unheard {
+        let is_answering = |address: &Address| {
             let at = self.answered.get(address);
             at.is_some_and(|at| now.saturating_duration_since(*at) < ANSWERED_WITHIN)
         };
@@ -85,10 +85,11 @@ impl LeaderSilence {
             why: self.failed.get(address).cloned().unwrap_or_else(|| "no answer".to_owned()),
             is_definite: false,
         };
-        let silent = || all.iter().filter(|address| !is_here(address)).map(no_answer).collect();
+        let silent =
+            || all.iter().filter(|address| !is_answering(address)).map(no_answer).collect();
         match &self.named {
-            _ if !all.iter().any(is_here) => Unheard::Nobody { silent: silent() },
-            Some((node, address)) if !is_here(address) => {
+            _ if !all.iter().any(is_answering) => Unheard::Nobody { silent: silent() },
+            Some((node, address)) if !is_answering(address) => {
                 Unheard::Leader { node: *node, at: no_answer(address) }
             }
             _ => Unheard::NoLeader { silent: silent() },
@@ -118,15 +119,15 @@ mod tests {
         let second = |tenths: u64| began + Duration::from_millis(100 * tenths);
         for tenths in 0..15 {
             silence.answered(&all[0], &names(2), second(tenths));
-            assert_eq!(silence.look(false, &all, second(tenths)), None);
+            assert_eq!(silence.check(false, &all, second(tenths)), None);
         }
         let at = NoAnswer { address: address(2), why: "no answer".into(), is_definite: false };
         let told = Some(Unheard::Leader { node: 2, at });
-        assert_eq!(silence.look(false, &all, second(16)), told);
+        assert_eq!(silence.check(false, &all, second(16)), told);
         // An unchanged diagnosis is not repeated, and a leader that answers is not reported.
-        assert_eq!(silence.look(false, &all, second(17)), None);
-        assert_eq!(silence.look(true, &all, second(18)), None);
-        assert_eq!(silence.look(false, &all, second(19)), None);
+        assert_eq!(silence.check(false, &all, second(17)), None);
+        assert_eq!(silence.check(true, &all, second(18)), None);
+        assert_eq!(silence.check(false, &all, second(19)), None);
     }
 
     #[test]
@@ -134,23 +135,23 @@ mod tests {
         let all = [address(1), address(2), address(3)];
         let began = Instant::now();
         let mut silence = LeaderSilence::new(began);
-        let later = began + TELL_AFTER;
+        let later = began + REPORT_AFTER;
         silence.answered(&all[0], &names(0), later);
         silence.failed(&all[1], "nothing listens there".into());
-        let told = silence.look(false, &all, later).expect("it is time");
+        let told = silence.check(false, &all, later).expect("it is time");
         let Unheard::NoLeader { silent } = told else { panic!("{told:?}") };
         let silent: Vec<String> = silent.iter().map(ToString::to_string).collect();
         assert_eq!(silent, ["10.0.0.1:2: nothing listens there", "10.0.0.1:3: no answer"]);
     }
 
     #[test]
-    fn where_nobody_answers_that_is_said() {
+    fn it_is_reported_when_no_node_answers() {
         let all = [address(1)];
         let began = Instant::now();
         let mut silence = LeaderSilence::new(began);
         silence.answered(&all[0], &names(1), began);
         let much_later = began + 2 * ANSWERED_WITHIN;
-        let told = silence.look(false, &all, much_later);
+        let told = silence.check(false, &all, much_later);
         assert!(matches!(&told, Some(Unheard::Nobody { silent }) if silent.len() == 1), "{told:?}");
     }
 }

@@ -47,7 +47,7 @@ fn gain(path: &Path) -> Gain {
 
 fn assert_whole(paths: &[PathBuf], ppm: f64) {
     let heard = heard(paths, ppm);
-    let order: Vec<_> = heard.sequence().iter().map(|place| place.song).collect();
+    let order: Vec<_> = heard.sequence().iter().map(|stretch| stretch.song).collect();
     let faults = jam_ear::sound::broken(&heard, 0);
     let faults: Vec<_> = faults.iter().map(|fault| &fault.what).collect();
     assert!(faults.is_empty(), "{paths:?}: {faults:#?}");
