@@ -7,7 +7,8 @@ use jam_world::Clock;
 
 /// How long this machine has slept since it started, ns. NTP slews CLOCK_BOOTTIME and CLOCK_MONOTONIC alike.
 pub fn slept_ns(machine: &dyn Clock) -> i64 {
-    bracket(machine, || machine.boottime_ns()).1
+    let (_, ahead_ns) = bracket(machine, || machine.boottime_ns());
+    ahead_ns
 }
 
 /// Whether the machine slept between two readings of [`slept_ns`].
@@ -45,8 +46,9 @@ impl ClockPair {
         let (mono, ahead) = bracket(machine, other_ns);
         self.mono_ns = mono;
         self.ahead_ns = ahead;
-        if mono - self.since.0 >= SLOPE_OVER_NS {
-            self.slope = (ahead - self.since.1) as f64 / (mono - self.since.0) as f64;
+        let (since_mono, since_ahead) = self.since;
+        if mono - since_mono >= SLOPE_OVER_NS {
+            self.slope = (ahead - since_ahead) as f64 / (mono - since_mono) as f64;
             self.since = (mono, ahead);
         }
     }

@@ -132,7 +132,8 @@ impl SlewLimiter {
         if self.callbacks > 2 * FILLING_CALLBACKS && shift_ns.abs() <= SLEWED_NS_MAX {
             at_ns = self.expected_ns + shift_ns.clamp(-max_ns, max_ns);
         }
-        (self.expected_ns, self.callbacks) = (at_ns + length_ns, self.callbacks.saturating_add(1));
+        self.expected_ns = at_ns + length_ns;
+        self.callbacks = self.callbacks.saturating_add(1);
         at_ns
     }
 }

@@ -136,12 +136,19 @@ impl Renderer {
         self.mixer.set_rate(rate);
         self.history.clear();
         self.clock = DeviceClock::new(rate, settle);
-        (self.ring, self.rate) = (ring, rate);
-        (self.device_next, self.sounding, self.period) = (0, 0, 0);
+        self.ring = ring;
+        self.rate = rate;
+        self.device_next = 0;
+        self.sounding = 0;
+        self.period = 0;
         self.controller = Controller::default();
         self.missing_before += self.missing;
-        (self.xruns, self.moves, self.missing) = (0, 0, 0);
-        (self.started, self.aligned, self.since_underrun) = (false, false, UNDERRUN_OVER_AFTER);
+        self.xruns = 0;
+        self.moves = 0;
+        self.missing = 0;
+        self.started = false;
+        self.aligned = false;
+        self.since_underrun = UNDERRUN_OVER_AFTER;
     }
 
     /// The next stamp of the device, if there is one.
@@ -167,7 +174,9 @@ impl Renderer {
         let ran_out = stamp.xruns != self.xruns;
         let goes_elsewhere = stamp.moves != self.moves;
         let whole = missing == self.missing && !ran_out;
-        (self.missing, self.xruns, self.moves) = (missing, stamp.xruns, stamp.moves);
+        self.missing = missing;
+        self.xruns = stamp.xruns;
+        self.moves = stamp.moves;
         self.device_next = stamp.frame + u64::from(stamp.frames);
         self.period = self.period.max(u64::from(stamp.frames));
         if ran_out || goes_elsewhere {

@@ -54,7 +54,8 @@ impl ResponseMeter {
         }
         self.response.changes += 1;
         if self.response.need_ns.is_none_or(|before| before <= need_ns) {
-            (self.response.need_ns, self.at_ns) = (Some(need_ns), now_ns);
+            self.response.need_ns = Some(need_ns);
+            self.at_ns = now_ns;
         }
     }
 }

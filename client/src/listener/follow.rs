@@ -169,7 +169,9 @@ impl Follower {
                 found = searched => {
                     search = None;
                     if let Some(found) = self.choose(&watch, found) {
-                        (watch, heard, schedule) = (found, Instant::now(), SearchSchedule::default());
+                        watch = found;
+                        heard = Instant::now();
+                        schedule = SearchSchedule::default();
                     }
                 }
                 _ = poll.tick() => {

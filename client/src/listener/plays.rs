@@ -32,8 +32,10 @@ pub struct PlayReporter {
     sending: JoinSet<()>,
     /// The time of the last snapshot and the player's total silence in ns, if the player was audible then.
     audible: Option<(SharedTime, i64)>,
-    /// The last entry, and how many ms of it were heard here.
-    current: (u64, i64),
+    /// The entry that was heard last.
+    current_entry: u64,
+    /// How much of that entry was heard here.
+    current_heard_ms: i64,
     /// The entry that was current when another speaker last had the sound.
     shared: Option<u64>,
 }
@@ -90,12 +92,13 @@ impl PlayReporter {
     }
 
     fn add(&mut self, span: wire::HeardSpan) {
-        let before_ms = if self.current.0 == span.entry { self.current.1 } else { 0 };
-        self.current = (span.entry, before_ms + span.until_ms - span.from_ms);
+        let before_ms = if self.current_entry == span.entry { self.current_heard_ms } else { 0 };
+        self.current_entry = span.entry;
+        self.current_heard_ms = before_ms + span.until_ms - span.from_ms;
         // Add a margin, since a node counts nothing that is ahead of its own clock.
         let enough_ms = COUNTS_AFTER_MS as i64 + 100;
         self.send_within(match before_ms < enough_ms {
-            true if self.current.1 >= enough_ms => Duration::ZERO,
+            true if self.current_heard_ms >= enough_ms => Duration::ZERO,
             true if self.shared == Some(span.entry) => HOLD_SHARED,
             _ => HOLD_MAX,
         });

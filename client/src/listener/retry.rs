@@ -23,7 +23,14 @@ const DETOUR_FOR: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub(super) struct Retrying {
     nodes: Arc<NodeDirectory>,
-    connection: Arc<ArcSwapOption<(NodeClient, Instant)>>,
+    connection: Arc<ArcSwapOption<Detour>>,
+}
+
+/// A connection that is used instead of the one to the home node.
+struct Detour {
+    client: NodeClient,
+    /// Until then it is used even if the home node is available.
+    until: Instant,
 }
 
 impl Retrying {
@@ -61,9 +68,9 @@ impl Retrying {
     async fn connect(&self, has_failed: bool) -> Option<NodeClient> {
         let home = self.nodes.home().filter(|_| !has_failed);
         if let Some(open) = self.connection.load_full()
-            && (home.is_none() || Instant::now() < open.1)
+            && (home.is_none() || Instant::now() < open.until)
         {
-            return Some(open.0.clone());
+            return Some(open.client.clone());
         }
         if home.is_some() {
             self.connection.store(None);
@@ -71,7 +78,7 @@ impl Retrying {
         }
         let node = self.nodes.dial_other().await?;
         let until = Instant::now() + if has_failed { DETOUR_FOR } else { Duration::ZERO };
-        self.connection.store(Some(Arc::new((node.clone(), until))));
+        self.connection.store(Some(Arc::new(Detour { client: node.clone(), until })));
         Some(node)
     }
 }

@@ -161,8 +161,9 @@ impl Speaker {
         listener.player.set_window(self.handoff.window);
         let level = self.level(self.id());
         if std::mem::replace(&mut self.level, level) != level {
-            listener.player.set_volume(f32::from(level.0) / 100.0);
-            listener.player.set_muted(level.1);
+            let (volume, is_muted) = level;
+            listener.player.set_volume(f32::from(volume) / 100.0);
+            listener.player.set_muted(is_muted);
         }
         outcome
     }

@@ -53,7 +53,8 @@ pub(super) struct Handoff {
 impl Handoff {
     pub fn new(own: wire::AttachSpeakerRequest) -> Self {
         let window = if own.sounds { Window::ALWAYS } else { Window::NEVER };
-        let (list, levels) = Default::default();
+        let list = wire::SpeakerList::default();
+        let levels = BTreeMap::new();
         Self { own, list, window, take_when_ready: None, levels, taking: None, takes: 0 }
     }
 
@@ -85,8 +86,9 @@ impl Handoff {
         }
         self.list = list;
         let Some(listed) = self.listed().cloned() else { return };
-        (self.own.revision, self.own.volume, self.own.muted) =
-            (self.list.revision, listed.volume, listed.muted);
+        self.own.revision = self.list.revision;
+        self.own.volume = listed.volume;
+        self.own.muted = listed.muted;
         self.takes = self.takes.max(listed.take);
         self.taking.take_if(|taking| taking.take <= listed.take);
         let at = SharedTime::from_millis(listed.at_ms);
@@ -151,7 +153,8 @@ impl Handoff {
         if opens_first {
             self.window.open(SharedTime::from_millis(at_ms), now);
         }
-        (self.take_when_ready, self.takes) = (None, self.takes + 1);
+        self.take_when_ready = None;
+        self.takes += 1;
         let speaker = self.own.speaker.clone();
         let take = self.takes;
         self.taking = Some(wire::TakeSoundRequest { speaker, take, at_ms, also, delay_ms });

@@ -141,7 +141,8 @@ impl SampleSource for SlowSound {
             reader.stamp(PERIOD, at_ns.round() as i64);
             reader.fill(&mut sound);
             busy.heard.extend(sound.iter().step_by(CHANNELS));
-            (busy.reader, busy.periods) = (Some(reader), busy.periods - 1);
+            busy.reader = Some(reader);
+            busy.periods -= 1;
         }
         drop(busy);
         self.sound.read(out)

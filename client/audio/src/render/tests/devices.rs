@@ -8,7 +8,10 @@ impl Sim {
     fn plug(&mut self, rate: u32, ppm: f64) {
         let now = self.sounds(self.reader.next_frame());
         let (writer, reader) = ring(rate, 1.0);
-        (self.reader, self.device_rate, self.device_ppm, self.began) = (reader, rate, ppm, now);
+        self.reader = reader;
+        self.device_rate = rate;
+        self.device_ppm = ppm;
+        self.began = now;
         self.renderer.attach(writer, rate, 0);
     }
 

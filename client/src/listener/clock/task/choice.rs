@@ -60,7 +60,8 @@ impl Choice {
         let voters = nodes.iter().filter(|node| asks_all && !node.is_edge());
 
         let address = |node: &Ranked| node.address.clone();
-        (self.edge, self.spare) = (edge.map(address), spare.map(address));
+        self.edge = edge.map(address);
+        self.spare = spare.map(address);
         self.candidate = candidate.map(address);
         [primary, source, spare, candidate]
             .into_iter()

@@ -38,9 +38,13 @@ impl EdgeTime {
     /// What to add to the bound against the edge, ns. It grows while the edge is silent, because the edge's corrections were
     /// measured as drift.
     pub fn bound_ns(&self, raw_ns: i64) -> i64 {
-        let Some((first, last)) = self.bounds.front().zip(self.bounds.back()) else { return 0 };
+        let Some((&(first_ns, _), &(last_ns, _))) = self.bounds.front().zip(self.bounds.back())
+        else {
+            return 0;
+        };
         let worst_ns = self.bounds.iter().map(|(_, bound_ns)| *bound_ns).max().unwrap_or(0);
-        let growth = (raw_ns - last.0).max(0) as f64 / SLEWED_OVER_NS.max(last.0 - first.0) as f64;
+        let growth =
+            (raw_ns - last_ns).max(0) as f64 / SLEWED_OVER_NS.max(last_ns - first_ns) as f64;
         (worst_ns as f64 * (1.0 + growth)) as i64
     }
 }

@@ -57,7 +57,8 @@ impl LeaderSilence {
     /// covers the nodes in `all`.
     pub fn check(&mut self, is_heard: bool, all: &[Address], now: Instant) -> Option<Unheard> {
         if is_heard {
-            (self.since, self.told) = (None, None);
+            self.since = None;
+            self.told = None;
             return None;
         }
         let since = *self.since.get_or_insert(now);
