@@ -1,15 +1,14 @@
-//! A room: a pure function of its events and of time.
+//! The state of a room, which is a pure function of its events and of time.
 //!
-//! A node judges a command against its copy ([`Room::judge`]), makes an event of what it allows,
-//! and folds that event ([`Room::fold`]). A client folds the very same events with the very same
-//! code, so both hold equal rooms, and both work out by arithmetic what sounds when
-//! ([`Room::at`], [`Room::spans`]).
+//! A node validates a command against its copy of the room ([`Room::judge`]), turns an accepted command into an event, and
+//! applies that event ([`Room::fold`]). A client applies the same events with the same code, so both hold equal rooms, and both
+//! can compute what plays at any instant ([`Room::at`], [`Room::spans`]).
 //!
-//! Songs end by themselves. A room takes note of it when the next event is folded: it then *plays
-//! on* to the event's `effective_at`, moving ended songs to the history, before it changes what the
-//! event says. Whether it had played on in several steps before makes no difference.
+//! Songs end without an event. The room catches up when the next event is applied: it first *advances* to the event's
+//! `effective_at`, which moves finished songs to the history, and then makes the event's change. The result is the same whether
+//! it advances in one step or in several.
 //!
-//! What a room repeats comes about in the same way, without an event (`rounds`).
+//! Repeated songs are queued in the same way, without an event (see `rounds`).
 
 mod action;
 mod authors;
@@ -51,7 +50,7 @@ pub(crate) use turnover::{Turnover, Usage};
 pub use turns::Turn;
 pub use votes::Votes;
 
-/// One room. Nodes and clients hold the same type and fold the same events.
+/// One room. Nodes and clients hold the same type and apply the same events.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Room {
     code: RoomCode,
@@ -60,13 +59,13 @@ pub struct Room {
     revision: Revision,
     last_effective: SharedTime,
     next_entry: u64,
-    /// Its last piece says what is current and whether the clock runs.
+    /// The last piece gives the current entry and whether the room is playing.
     timeline: Timeline,
     upcoming: Queue,
-    /// Oldest first.
+    /// The played entries, oldest first.
     history: VecDeque<Played>,
     repeat: Repeat,
-    /// While the room repeats: the id that the current song has when it comes again.
+    /// While repeat is on, the entry id reserved for the next round of the current song.
     round: Option<EntryId>,
     last_action: Option<LastAction>,
     stopped: Option<LastAction>,
@@ -77,35 +76,35 @@ pub struct Room {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Played {
     entry: Entry,
-    /// As which it was queued again, if it was.
+    /// The id under which the song was queued again, if it was.
     again: Option<EntryId>,
 }
 
-/// What sounds at one instant.
+/// The playback state of a room at one instant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sounding {
-    /// The current entry; `None`: the queue is dry.
+    /// The current entry, or `None` if the queue is empty.
     pub entry: Option<Entry>,
-    /// The position in it; below its length.
+    /// The position in the entry, which is less than its length.
     pub position: Flicks,
-    /// Whether the clock runs.
+    /// Whether the room is playing rather than paused.
     pub playing: bool,
-    /// Until when this stays true by what is known now (end of song, next piece); `None`: for ever.
+    /// When this state is due to end, at the end of the song or at the next scheduled change. `None` if no end is scheduled.
     pub until: Option<SharedTime>,
 }
 
-/// An event that does not fit on the room as known: one was missed or came twice.
+/// The error for an event that does not carry the room's next revision, because an event was missed or duplicated.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("event {got:?} does not follow revision {have:?}")]
 pub struct OutOfOrder {
     /// The room's revision.
     pub have: Revision,
-    /// The event's.
+    /// The event's revision.
     pub got: Revision,
 }
 
 impl Room {
-    /// The room that a `Created` event begins, dry and paused; `None` for any other event.
+    /// Creates an empty, paused room from a `Created` event. Returns `None` for any other event.
     pub fn begin(event: &Event) -> Option<Self> {
         let EventKind::Created { code, name } = &event.kind else { return None };
         let silence =
@@ -128,14 +127,15 @@ impl Room {
         })
     }
 
-    /// Folds one event: plays on to its `effective_at`, then changes what it says.
+    /// Applies one event: advances the room to its `effective_at`, and then makes its change.
     ///
-    /// An event that names what is not there (only a faulty node could send one) counts, but changes nothing else.
+    /// An event that refers to something that does not exist still increments the revision, but makes no change of its own. Only
+    /// a faulty node could send one.
     pub fn fold(&mut self, event: &Event) -> Result<(), OutOfOrder> {
         self.fold_and_tell(event, &mut Turnover::default())
     }
 
-    /// As [`Room::fold`]; adds to `turnover` what came and went.
+    /// Like [`Room::fold`], but also records the added and dropped entries in `turnover`.
     pub(crate) fn fold_and_tell(
         &mut self,
         event: &Event,
@@ -165,11 +165,12 @@ impl Room {
         Ok(())
     }
 
-    /// Moves the songs that ended by `time` to the history, and begins those that follow.
+    /// Moves the songs that have ended by `time` to the history, and starts those that follow.
     fn play_on(&mut self, time: SharedTime, turnover: &mut Turnover) {
         let first = self.next_entry;
         let mut ended = 0;
-        // Each turn takes an entry from the queue. If the room repeats, songs last, and all but the last rounds pass at once.
+        // Without repeat, the loop ends because each iteration consumes an entry. With repeat, songs have a minimum length, and
+        // all but the last rounds are skipped in one step.
         while let Some(end) = self.timeline.last().end().filter(|end| *end <= time) {
             match self.round.filter(|_| self.repeat == Repeat::One) {
                 Some(id) => self.begin_again(id, end),
@@ -180,7 +181,7 @@ impl Room {
         }
     }
 
-    /// Time stood still from `floor` to `at`: what played goes on where it was.
+    /// Pauses a playing song from `floor` to `at`, the gap between two clock epochs, so that it resumes at the same position.
     fn resume(&mut self, floor: SharedTime, at: SharedTime, turnover: &mut Turnover) {
         self.play_on(floor, turnover);
         let Piece { entry, playing, .. } = self.timeline.last().clone();
@@ -196,7 +197,7 @@ impl Room {
         }
     }
 
-    /// What an event changes at `at`, up to which the room has played on.
+    /// Makes the change that an event describes. The room must already have advanced to `at`.
     fn change(&mut self, event: &Event, at: SharedTime, turnover: &mut Turnover) -> Option<Action> {
         match &event.kind {
             EventKind::Created { .. } | EventKind::EpochBumped { .. } | EventKind::OrderChanged => {
@@ -335,7 +336,7 @@ impl Room {
         }
     }
 
-    /// The current song goes to the history, and the next one begins.
+    /// Moves the current song to the history, and starts the next one.
     fn leave_current(&mut self, at: SharedTime, turnover: &mut Turnover) {
         self.retire_current(turnover);
         let next = self.upcoming.pop_front();

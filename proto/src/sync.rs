@@ -1,7 +1,7 @@
-//! Shared time: how nodes keep one clock, and how listeners read it and play by it.
+//! Shared time: how nodes maintain one clock, and how listeners estimate it and synchronise playback to it.
 //!
-//! All of it is arithmetic on readings that callers bring: a raw clock reading is nanoseconds
-//! of CLOCK_MONOTONIC_RAW of the machine it was taken on.
+//! This module only computes with readings that callers supply. A raw clock reading is the CLOCK_MONOTONIC_RAW of the machine
+//! that took it, in nanoseconds.
 
 pub mod clock_follower;
 pub(crate) mod envelope;

@@ -1,37 +1,37 @@
-//! What a room remembers of the last thing that somebody did to it.
+//! The last playback action in a room, and who took it.
 
 use crate::author::Author;
 use crate::time::SharedTime;
 
-/// Who last changed what sounds or clears the way for it, and how.
+/// Who last changed playback or removed entries, and how.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LastAction {
-    /// Who; empty: the cluster itself.
+    /// Who acted. An empty author means the cluster itself.
     pub by: Author,
     /// What they did.
     pub what: Action,
-    /// From when on it could be heard.
+    /// When the action took effect.
     pub at: SharedTime,
 }
 
 /// What someone did to a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Started the clock.
+    /// Started playback.
     Played,
-    /// Stopped it.
+    /// Paused playback.
     Paused,
-    /// The cluster stopped it: nobody had listened for a minute.
+    /// The cluster paused playback because nobody had listened for a minute.
     PausedNobodyListening,
     /// Ended a song early.
     Skipped,
     /// Moved within a song.
     Sought,
-    /// Went to the song before.
+    /// Went back to the previous song.
     WentBack,
-    /// Took an entry out.
+    /// Removed an entry.
     Removed,
-    /// Took all upcoming entries out.
+    /// Removed all upcoming entries.
     Cleared,
 }
 
@@ -47,7 +47,7 @@ impl Action {
         Self::Cleared,
     ];
 
-    /// Its stable name.
+    /// Returns the action's stable name.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Played => "played",

@@ -1,4 +1,4 @@
-//! The people that a room names. Each function here looks at the whole queue.
+//! Finds and replaces the references to a person in a room. The functions here scan the whole queue unless they say otherwise.
 
 use super::Room;
 use super::rules::Rules;
@@ -6,12 +6,12 @@ use crate::author::Author;
 use crate::event::Entry;
 
 impl Room {
-    /// Whether it names a person anywhere.
+    /// Whether the room refers to a person anywhere.
     pub fn mentions(&self, author: &Author) -> bool {
         self.mentions_outside_queue(author) || self.added_by(author).next().is_some()
     }
 
-    /// The same without the entries of [`Self::added_by`]. This one does not read the queue.
+    /// Like [`Self::mentions`], but ignores the entries of [`Self::added_by`], and so does not scan the queue.
     pub(crate) fn mentions_outside_queue(&self, author: &Author) -> bool {
         let Rules { banned, votes, had_turn, .. } = &self.rules;
         self.created_by == *author
@@ -44,7 +44,7 @@ impl Room {
         self.upcoming.change_authors(change);
     }
 
-    /// Whoever is forgotten leaves all lists, and their notes go too.
+    /// Replaces a person in all lists. A forgotten person is removed from them instead, and their notes are deleted.
     fn change_author_in_rules(&mut self, was: &Author, now: &Author) {
         let now = Some(now.clone()).filter(|now| !now.is_forgotten());
         if now.is_none() {

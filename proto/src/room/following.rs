@@ -1,17 +1,17 @@
-//! What follows the current song, by arithmetic: also of a room that has repeated its queue for months.
+//! Computes which songs follow the current one without stepping through them, even if the queue has repeated for months.
 
 use super::queue::Queue;
 use crate::event::{Entry, Repeat};
 use crate::ids::EntryId;
 use crate::time::Flicks;
 
-/// All that follows the current song if nothing happens: the queue, and then round after round.
+/// The songs that follow the current one if no further event occurs: the queue, and then its repeated rounds.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Following<'a> {
     pub queue: &'a Queue,
     pub current: Option<&'a Entry>,
     pub repeat: Repeat,
-    /// The id of the current song's next round, if it comes again.
+    /// The id of the current song's next round, if repeat is on.
     pub round: Option<EntryId>,
     /// The id of the round after that one.
     pub next_entry: u64,
@@ -23,11 +23,11 @@ impl Following<'_> {
         if self.repeat == Repeat::One { 0 } else { self.queue.len() }
     }
 
-    /// The entry that begins once `index` others have.
+    /// Returns the entry at `index`, where 0 is the one right after the current song.
     pub fn get(&self, index: usize) -> Option<Entry> {
         let once = self.once();
         let Some(rounds) = index.checked_sub(once) else { return self.queue.get(index) };
-        // Without rounds the queue ends here.
+        // Without repeat, the sequence ends here.
         let next = self.round?;
         let song = match rounds % (once + 1) {
             0 => self.current?.clone(),
@@ -40,7 +40,7 @@ impl Following<'_> {
         Some(Entry { id, ..song })
     }
 
-    /// How many others begin before this one does; `None` if it does not by itself.
+    /// Returns the index of an entry, or `None` if it will not start without a further event.
     pub fn index_of(&self, id: EntryId) -> Option<usize> {
         let queued = self.queue.index_of(id).filter(|_| self.repeat != Repeat::One);
         queued.or_else(|| self.once().checked_add(self.rounds_before(id)?))
@@ -53,8 +53,8 @@ impl Following<'_> {
         usize::try_from(id.0.checked_sub(self.next_entry)?).ok()?.checked_add(1)
     }
 
-    /// The index of the one that sounds `offset` after the first one began, and when it begins. Where nothing sounds any more:
-    /// the length of the queue, and that of all its songs.
+    /// Returns the index and start offset of the entry that plays `offset` after the first one started. Past the end, it returns
+    /// the number of entries in the queue and their total duration.
     pub fn sounding(&self, offset: Flicks) -> (usize, Flicks) {
         let once = self.once();
         let lasts = if once == 0 { Flicks::ZERO } else { self.queue.length() };

@@ -1,4 +1,4 @@
-//! What a command may do, judged where it takes effect.
+//! Validates commands against the state of the room at the time when they take effect.
 
 use std::sync::Arc;
 
@@ -15,11 +15,12 @@ use crate::rules::{Access, Setting};
 use crate::time::{Flicks, SharedTime};
 
 impl Room {
-    /// Judges `command` at `effective_at` (not before the last one) and says what happens, or why
-    /// nothing may. `Ok(None)`: all is already as the command wants it. Changes nothing itself.
+    /// Validates `command` at `effective_at`, which must not precede that of the last event. Returns the resulting event, or the
+    /// reason for rejecting the command. `Ok(None)` means that the room is already in the requested state. The room is not
+    /// modified.
     ///
-    /// `level` is the feature level in force. `song` is that of the committed track of an `Enqueue`, if the cluster has it.
-    /// It assumes the default cap on members.
+    /// `level` is the feature level in force. For an `Enqueue`, `song` is the song of the committed track, if the cluster has it.
+    /// The default cap on members is assumed.
     pub fn judge(
         &self,
         level: FeatureLevel,
@@ -80,12 +81,12 @@ impl Room {
         }
     }
 
-    /// Whether `entry` was skipped in the last seconds: it was played, and the next one took its place before its end.
+    /// Whether `entry` was skipped in the last few seconds: it is in the history, and another entry replaced it before its end.
     fn was_skipped(&self, entry: EntryId) -> bool {
         self.timeline.was_cut_short(entry) && self.history().any(|played| played.id == entry)
     }
 
-    /// Makes the next event of this room and folds it. `turnover` gets what came and went.
+    /// Builds the room's next event and applies it. The added and dropped entries are recorded in `turnover`.
     pub(crate) fn append(
         &mut self,
         kind: EventKind,
@@ -100,7 +101,7 @@ impl Room {
         event
     }
 
-    /// Entries of a track that are still to become current at `effective_at`, in order.
+    /// Returns the entries of a track that are upcoming at `effective_at`, in order.
     pub(crate) fn upcoming_of(&self, track: &TrackId, effective_at: SharedTime) -> Vec<EntryId> {
         let room = self.played_on(effective_at);
         let upcoming = room.upcoming.iter().filter(|entry| entry.track == *track);
@@ -155,9 +156,9 @@ impl QueueView<'_> {
         Ok(EventKind::Enqueued { entry, before: first.map(|first| first.id) })
     }
 
-    /// A person who pauses wants silence and one who plays wants music, whichever song has begun meanwhile. So by what was heard
-    /// neither needs the current song. A room that stands still goes on by itself to no other song: there, somebody changed
-    /// what would play.
+    /// A person who pauses wants silence, and one who presses play wants music, whichever song has started in the meantime. So
+    /// with `by_what_was_heard`, neither command has to name the current song. The exception is `Play` in a paused room: such a
+    /// room never moves to another song by itself, so a mismatch means that somebody changed what would play.
     fn judge_play(
         &self,
         by_what_was_heard: bool,
@@ -184,7 +185,7 @@ impl QueueView<'_> {
 
     fn judge_back(&self) -> Result<EventKind, Rejection> {
         let (played, is_queued) = self.last_played().ok_or(Rejection::NoHistory)?;
-        // One that is queued again has its place already.
+        // A song that is already queued again does not make the queue longer.
         if !is_queued {
             self.expect_place()?;
         }
@@ -202,7 +203,7 @@ impl QueueView<'_> {
         Ok(EventKind::Sought { entry, position })
     }
 
-    /// Whoever wants to hear a song wants music, and is content if it is current already.
+    /// A jump to the current song is not an error. It starts playback if the room is paused.
     fn judge_jump(&self, entry: EntryId) -> Result<Option<EventKind>, Rejection> {
         if self.current_id() == Some(entry) {
             return Ok((!self.room.is_playing()).then_some(EventKind::Played));
@@ -212,7 +213,7 @@ impl QueueView<'_> {
     }
 
     fn judge_repeat(&self, repeat: Repeat) -> Result<Option<EventKind>, Rejection> {
-        // What comes while a room repeats is judged then.
+        // Songs that are added while repeat is on are checked when they are added.
         if self.room.repeat == Repeat::Off && repeat != Repeat::Off {
             let mut queued = self.current.iter().cloned().chain(self.upcoming());
             queued.try_for_each(|entry| may_repeat(&entry))?;
@@ -252,7 +253,7 @@ impl QueueView<'_> {
     }
 }
 
-/// Whether a song may be in a queue that repeats.
+/// Checks that a song is long enough for a queue that repeats.
 fn may_repeat(song: &Song) -> Result<(), Rejection> {
     let is_long = song.length() >= Flicks::from_secs(limits::REPEATED_SECS_MIN);
     if is_long { Ok(()) } else { Err(Rejection::TooShort) }

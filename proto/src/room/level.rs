@@ -1,4 +1,4 @@
-//! Neighbours of one album are played at one gain, so that what was mastered together stays in proportion.
+//! Gain levelling. Adjacent songs from one album play at the same gain, which preserves their relative loudness as mastered.
 
 #[cfg(test)]
 mod tests;
@@ -9,8 +9,8 @@ use super::Room;
 use crate::ids::EntryId;
 
 impl Room {
-    /// Brings the upcoming entries next to `at` and at it to the gains of their albums' neighbours: `at` came, or went.
-    /// What has begun keeps its own gain, and is followed.
+    /// Levels the album runs at and next to index `at`, after an entry was inserted or removed there. Entries that have started
+    /// playing keep their gain, and the current song's gain counts for the run that follows it.
     pub(super) fn level_around(&mut self, at: usize) {
         let begun: BTreeSet<EntryId> =
             if self.upcoming.has_returned() { self.begun().collect() } else { BTreeSet::new() };
@@ -23,7 +23,7 @@ impl Room {
         }
     }
 
-    /// Entries that have a place on the timeline.
+    /// Returns the entries that are on the timeline.
     pub(super) fn begun(&self) -> impl Iterator<Item = EntryId> {
         self.timeline.pieces().filter_map(|piece| piece.entry.as_ref()).map(|entry| entry.id)
     }

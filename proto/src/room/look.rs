@@ -1,4 +1,4 @@
-//! What anybody can ask of a room.
+//! Read-only queries on a room.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::limits::PIECE_KEPT_SECS;
 use crate::time::{Flicks, SharedTime};
 
 impl Room {
-    /// What sounds at `time`, also in the future (by what is known) and up to 10 s back.
+    /// Returns the playback state at `time`, which may be up to 10 s in the past. The future is predicted from the known events.
     pub fn at(&self, time: SharedTime) -> Sounding {
         match self.spans(time).next() {
             Some(span) => Sounding {
@@ -23,7 +23,8 @@ impl Room {
         }
     }
 
-    /// The current song at `time`, as commands and displays mean it: every event counts, also one that is not heard yet.
+    /// Returns the current song at `time` for commands and displays. Unlike [`Self::at`], it also reflects events that have not
+    /// taken effect yet.
     pub fn current_at(&self, time: SharedTime) -> Sounding {
         let heard = self.at(time);
         let lead = self.last_effective.since(time);
@@ -38,14 +39,13 @@ impl Room {
         if plays_on { heard } else { settled }
     }
 
-    /// All that sounds from `time` on by what is known, in order: the span that holds `time`, and what follows it. In a room
-    /// that repeats this has no end.
+    /// Returns the span that contains `time` and all known later spans, in order. With repeat on, the iterator may never end.
     pub fn spans(&self, time: SharedTime) -> Spans<'_> {
         self.timeline.spans(self.following(), time)
     }
 
-    /// What follows the current song at `time`, in order: at most `count` entries with the instants
-    /// at which they start (`None` while paused). In a room that repeats there are always so many.
+    /// Returns up to `count` entries that follow the current song at `time`, in order, with their start times (`None` while
+    /// paused). With repeat on, it always returns `count` entries.
     pub fn next_after(&self, time: SharedTime, count: usize) -> Vec<(Option<SharedTime>, Entry)> {
         let mut spans = self.spans(time);
         let mut before = spans.next().and_then(|span| span.entry).map(|entry| entry.id);
@@ -54,7 +54,7 @@ impl Room {
             let start = span.playing.then_some(span.from);
             let id = span.entry.as_ref().map(|entry| entry.id);
             match (span.entry, starts.last_mut()) {
-                // It was announced standing still, and this is where its clock starts.
+                // The entry was listed as paused, and this span is where it starts to play.
                 (Some(entry), Some(listed)) if listed.1.id == entry.id && listed.0.is_none() => {
                     listed.0 = start
                 }
@@ -69,7 +69,7 @@ impl Room {
             before = id;
         }
         if !self.is_playing() {
-            // Where the clock stands, the queue waits.
+            // The spans of a paused room end before the queue, so list its entries without start times.
             let left = count.saturating_sub(starts.len());
             let following = self.following();
             starts.extend((0..left).map_while(|at| following.get(at)).map(|entry| (None, entry)));
@@ -82,13 +82,13 @@ impl Room {
         self.queue_head_at(time, usize::MAX)
     }
 
-    /// Its first `count` entries.
+    /// The first `count` entries of [`Self::queue_at`].
     pub fn queue_head_at(&self, time: SharedTime, count: usize) -> Vec<Entry> {
         let room = self.played_on(time);
         let announced = room.timeline.pieces().filter(|piece| piece.from > time);
         let announced = announced.filter_map(|piece| piece.entry.clone());
         let mut listed = BTreeSet::new();
-        // An announced `back` can bring up an entry twice.
+        // A scheduled `back` can make an entry appear twice.
         self.at(time)
             .entry
             .into_iter()
@@ -99,29 +99,29 @@ impl Room {
             .collect()
     }
 
-    /// How many entries the queue has at `time`, the current one included; before the last event takes effect, how many it
-    /// will have then.
+    /// The number of entries in the queue at `time`, including the current one. If the last event takes effect after `time`, this
+    /// is the number at that later instant.
     pub fn queue_len_at(&self, time: SharedTime) -> usize {
         self.view(time).entries()
     }
 
-    /// Where an entry is in the queue at `time`. The current one has 0.
+    /// The position of an entry in the queue at `time`. The current entry has position 0.
     pub(crate) fn position_at(&self, id: EntryId, time: SharedTime) -> Option<usize> {
         let view = self.view(time);
         if view.current_id() == Some(id) { Some(0) } else { Some(view.index_of(id)? + 1) }
     }
 
-    /// The entry behind the one at such a position.
+    /// The entry that follows the one at `position`, as counted by [`Self::position_at`].
     pub(crate) fn entry_after(&self, position: usize, time: SharedTime) -> Option<EntryId> {
         self.view(time).upcoming().nth(position).map(|entry| entry.id)
     }
 
-    /// Whether it has ever had an entry of this id, as of the last event.
+    /// Whether the room had issued this entry id as of the last event.
     pub(crate) fn has_issued(&self, id: EntryId) -> bool {
         (1..self.next_entry).contains(&id.0)
     }
 
-    /// An entry that is queued, played or leaving, or one that comes again by itself.
+    /// Looks up an entry in the queue, on the timeline, in the history, or among the future rounds of repeated songs.
     pub fn entry(&self, id: EntryId) -> Option<Entry> {
         let pieces = self.timeline.pieces().filter_map(|piece| piece.entry.as_ref());
         let upcoming = self.upcoming.index_of(id).and_then(|index| self.upcoming.get(index));
@@ -132,17 +132,18 @@ impl Room {
         })
     }
 
-    /// What was played, oldest first, as of the last event. Of an entry that came again, this has the last round.
+    /// The played entries, oldest first, as of the last event. Only the last round of a repeated entry is included.
     pub fn history(&self) -> impl DoubleEndedIterator<Item = &Entry> {
         self.history.iter().map(|played| &played.entry)
     }
 
-    /// What was played, oldest first, as of `time`.
+    /// The played entries, oldest first, as of `time`.
     pub fn history_at(&self, time: SharedTime) -> Vec<Entry> {
         self.played_on(time).history().cloned().collect()
     }
 
-    /// A copy without the hidden entries of its history, and without its timeline before `time`. `None`: it has nothing to hide.
+    /// Returns a copy without the hidden history entries and without the timeline before `time`, or `None` if there is nothing to
+    /// hide.
     pub(crate) fn without_past(
         &self,
         time: SharedTime,
@@ -159,58 +160,59 @@ impl Room {
         })
     }
 
-    /// What it plays again, once all events are in effect.
+    /// The repeat mode, once all events have taken effect.
     pub fn repeat(&self) -> Repeat {
         self.repeat
     }
 
-    /// The code that people join it by.
+    /// The code with which people join the room.
     pub fn code(&self) -> &RoomCode {
         &self.code
     }
 
-    /// The name that people gave it.
+    /// The room's name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Who made it.
+    /// Who created the room.
     pub fn created_by(&self) -> &Author {
         &self.created_by
     }
 
-    /// How many events it had.
+    /// The room's revision, which is the number of its events.
     pub fn revision(&self) -> Revision {
         self.revision
     }
 
-    /// From when on its last event can be heard. Never falls.
+    /// When the last event takes effect. This never decreases.
     pub fn last_effective(&self) -> SharedTime {
         self.last_effective
     }
 
-    /// Whether the clock runs once all events are in effect. A dry room can be playing: the next song starts at once.
+    /// Whether the room is playing once all events have taken effect. A room with an empty queue can be playing, in which case
+    /// the next song that is added starts at once.
     pub fn is_playing(&self) -> bool {
         self.timeline.last().playing
     }
 
-    /// Current and upcoming entries as of the last event; songs that ended since are still counted.
+    /// The number of current and upcoming entries as of the last event. Songs that have ended since then are still counted.
     pub fn entries(&self) -> usize {
         self.upcoming.len() + usize::from(self.timeline.last().entry.is_some())
     }
 
-    /// All entries that it keeps: queued, current, remembered, or only with a place on the timeline. What it takes is about in
-    /// proportion.
+    /// The number of entries that the room stores: upcoming, current, in the history, or only on the timeline. Its size is
+    /// roughly proportional to this.
     pub fn entries_kept(&self) -> usize {
         self.entries() + self.history.len() + self.leaving().count()
     }
 
-    /// These entries, and the people and notes that it lists.
+    /// [`Self::entries_kept`] plus the number of people and notes in the room's lists.
     pub fn items_kept(&self) -> usize {
         self.entries_kept() + self.rules.items()
     }
 
-    /// What its rules hold, and these entries besides what they share with their tracks.
+    /// The size of the rules, plus the bytes that the stored entries do not share with their tracks.
     pub(crate) fn own_bytes(&self) -> u64 {
         let known = self.history().chain(self.current()).chain(self.leaving());
         known.map(|entry| entry.own_bytes()).sum::<u64>()
@@ -218,12 +220,12 @@ impl Room {
             + self.rules.bytes()
     }
 
-    /// Who last changed what sounds, and how.
+    /// Who last changed playback, and how.
     pub fn last_action(&self) -> Option<&LastAction> {
         self.last_action.as_ref()
     }
 
-    /// Whether a new clock epoch holds a song at `time`: it is paused, and resumes although nobody has acted since.
+    /// Whether a new clock epoch has interrupted a song at `time`: the song is paused, and will resume without anybody's action.
     pub fn is_interrupted_at(&self, time: SharedTime) -> bool {
         let now = self.at(time);
         !now.playing
@@ -232,7 +234,7 @@ impl Room {
             && now.until.is_some_and(|until| self.at(until).playing)
     }
 
-    /// While the clock stands: who stopped it. `None` in a room that was never played.
+    /// Who paused the room, while it is paused. `None` in a room that has never played.
     pub fn stopped(&self) -> Option<&LastAction> {
         self.stopped.as_ref()
     }

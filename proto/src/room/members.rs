@@ -1,4 +1,4 @@
-//! Who belongs to a room, and as what.
+//! A room's members, their roles, and bans.
 
 use super::Room;
 use super::rules::Member;
@@ -11,18 +11,18 @@ use crate::rules::{Access, MemberChange, Role};
 use crate::settings::Cap;
 
 impl Room {
-    /// Who owns it. `None`: the owner was forgotten, and no member could follow.
+    /// Returns the owner, or `None` if the owner was forgotten and no member could succeed them.
     pub fn owner(&self) -> Option<&Author> {
         Some(self.rules.owner.as_ref().unwrap_or(&self.created_by))
             .filter(|owner| !owner.is_forgotten())
     }
 
-    /// Whether its owner is somebody who has logged in.
+    /// Whether the owner is somebody who has logged in.
     pub fn has_verified_owner(&self) -> bool {
         self.owner().is_some_and(|owner| owner.id().is_some())
     }
 
-    /// The owner and all other members, the highest role first and then the eldest.
+    /// Returns the owner and all other members, sorted by descending role and then by who joined first.
     pub fn members(&self) -> Vec<(&Author, Role)> {
         let mut members: Vec<_> = self.rules.members.iter().collect();
         members.sort_by_key(|(_, member)| (std::cmp::Reverse(member.role), member.since));
@@ -30,38 +30,39 @@ impl Room {
         self.owner().map(|owner| (owner, Role::Owner)).into_iter().chain(others).collect()
     }
 
-    /// How many members it has besides the owner.
+    /// The number of members other than the owner.
     pub(crate) fn member_count(&self) -> usize {
         self.rules.members.len()
     }
 
-    /// Who may not come in.
+    /// The people who are banned from the room.
     pub fn banned(&self) -> impl Iterator<Item = &Author> {
         self.rules.banned.iter()
     }
 
-    /// The role of a member.
+    /// Returns a person's role, or `None` if they are not a member.
     pub fn member_role(&self, person: &Author) -> Option<Role> {
         let owns = (self.owner() == Some(person)).then_some(Role::Owner);
         owns.or_else(|| Some(self.rules.members.get(person)?.role))
     }
 
-    /// The role of somebody who knows the code, or why they may not enter.
+    /// Returns the role of somebody who knows the room code, or the reason why they may not enter.
     pub fn role_of(&self, person: &Author) -> Result<Role, Denial> {
         self.role_given(person, self.member_role(person))
     }
 
-    /// As [`Self::role_of`], where [`Self::member_role`] is known to be `role`.
+    /// Like [`Self::role_of`], for a caller who already has `role` from [`Self::member_role`].
     pub(crate) fn role_given(&self, person: &Author, role: Option<Role>) -> Result<Role, Denial> {
         match self.settings().access {
             _ if self.rules.banned.contains(person) => Err(Denial::Banned),
-            // Anybody can claim a name.
+            // A private room requires a login, because anybody can claim a name.
             Access::Private => role.filter(|_| person.id().is_some()).ok_or(Denial::NotInvited),
             Access::Open | Access::Listed => Ok(role.unwrap_or(self.settings().visitors)),
         }
     }
 
-    /// Who follows an owner that was forgotten: the eldest DJ, or else the eldest member. Whoever has logged in goes first.
+    /// Picks the successor of a forgotten owner: the longest-standing DJ, or else the longest-standing member. People who have
+    /// logged in take precedence.
     pub(crate) fn heir(&self) -> Option<&Author> {
         let members = self.rules.members.iter().filter(|(person, _)| self.role_of(person).is_ok());
         let heir = members.min_by_key(|(person, member)| {
@@ -70,7 +71,7 @@ impl Room {
         heir.map(|(person, _)| person)
     }
 
-    /// Whether a person is a member, or can become one.
+    /// Checks that a person is already a member, or that the cap allows one more.
     pub(crate) fn expect_place_for(&self, person: &Author, cap: usize) -> Result<(), Denial> {
         let is_full = self.rules.members.len() >= cap && self.member_role(person).is_none();
         if is_full { Err(Denial::at_cap(Cap::Members, cap)) } else { Ok(()) }
@@ -109,7 +110,7 @@ impl Room {
         let since = rules.members.remove(person).map_or(now, |member| member.since);
         match change {
             MemberChange::Role(Role::Owner) => {
-                // The former owner takes the new one's place among the eldest.
+                // The former owner inherits the new owner's seniority.
                 rules.members.extend(owner.map(|owner| (owner, Member { role: Role::Dj, since })));
                 rules.owner = Some(person.clone());
             }

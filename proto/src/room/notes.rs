@@ -1,4 +1,4 @@
-//! A few words on a song, by whoever added it. A note lasts while its entry is in the queue.
+//! Short notes on songs, written by the person who added them. A note lasts while its entry is in the queue.
 
 use super::Room;
 use crate::denial::Denial;

@@ -1,4 +1,4 @@
-//! A room's snapshot in parts: none is large, and none has to be there before it is asked for.
+//! Splits a room's snapshot into small parts, each of which is built on demand.
 
 use std::sync::Arc;
 
@@ -8,27 +8,27 @@ use super::Room;
 use crate::event::Entry;
 use crate::wire::v1 as wire;
 
-/// Entries in one part: with tags at their limit, some 20 KiB.
+/// The most entries in one part. With tags of the maximum length, they take about 20 KiB.
 const ENTRIES_MAX: usize = 16;
 
-/// A room's snapshot in parts. Encoded one behind the other, they are an encoding of [`Room::to_wire`]: protobuf joins the
-/// fields of a message wherever they stand.
+/// An iterator over the parts of a room's snapshot. The concatenation of the encoded parts is an encoding of [`Room::to_wire`],
+/// because protobuf merges the fields of a message regardless of their order.
 #[derive(Clone, Debug)]
 pub struct Parts {
     room: Arc<Room>,
     leaving: Vec<Entry>,
-    /// The entries that the parts so far had; `None`: there was no part yet.
+    /// How many entries the earlier parts held, or `None` before the first part.
     next: Option<usize>,
 }
 
 impl Parts {
-    /// Of a room as it is.
+    /// Splits the given state of a room.
     pub fn new(room: Arc<Room>) -> Self {
         let leaving = room.leaving().cloned().collect();
         Self { room, leaving, next: None }
     }
 
-    /// Entries, people and notes in all parts: what they take is about in proportion.
+    /// The number of entries, people and notes in all parts. The total size is roughly proportional to it.
     pub fn entries(&self) -> usize {
         self.songs() + self.room.rules.items()
     }
@@ -37,13 +37,13 @@ impl Parts {
         self.room.upcoming.len() + self.room.history.len() + self.leaving.len()
     }
 
-    /// One part by its number, counted from 0; `None`: there are not so many.
+    /// Returns the part with this zero-based number, or `None` if there are fewer parts.
     pub fn part(&self, number: usize) -> Option<wire::RoomSnapshot> {
         let next = number.checked_sub(1).map(|before| before * ENTRIES_MAX);
         Self { next, ..self.clone() }.next()
     }
 
-    /// Bytes of all parts that are left, encoded. Looks at each entry.
+    /// The encoded size of the remaining parts, in bytes. This visits every entry.
     pub fn encoded_len(&self) -> usize {
         self.clone().map(|part| part.encoded_len()).sum()
     }
@@ -118,7 +118,7 @@ mod tests {
                 pieces: vec![wire::Piece { from: 5, entry: 1, position: 0, playing: false }],
                 ..Default::default()
             };
-            // A song that only a piece refers to.
+            // Add a song that only a timeline piece refers to.
             whole.leaving.push(entry(ids + 1));
             whole.next_entry += 1;
             whole.pieces.insert(0, wire::Piece { from: 4, entry: ids + 1, ..Default::default() });

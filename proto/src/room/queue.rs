@@ -1,7 +1,7 @@
 //! The entries that follow the current one.
 //!
-//! Whoever is in a room may queue and move songs as fast as the log takes it, and every node does the work. So nothing
-//! here takes time in proportion to the queue's length, but for looking through all of it and for taking all of it away.
+//! Anybody in a room may add and move songs as fast as the log accepts commands, and every node does the work. So only operations
+//! that scan or clear the whole queue take time proportional to its length.
 
 #[cfg(test)]
 mod tests;
@@ -19,17 +19,17 @@ use crate::event::Entry;
 use crate::ids::EntryId;
 use crate::time::Flicks;
 
-/// How far apart the labels of neighbours are at first. An entry that comes between two gets a label half-way, so labels
-/// last for 100 entries that each come just before the one that came last; then all are given out anew.
+/// The initial distance between the labels of neighbouring entries. An entry inserted between two others gets the midpoint, so
+/// there is space for 100 insertions at the same spot. After that, all entries are relabelled.
 const LABELS_APART: i128 = 1 << 100;
 
-/// Upcoming entries, in order. Each has an id of its own.
+/// The upcoming entries, in order. Their ids are unique.
 #[derive(Clone, Default)]
 pub(crate) struct Queue {
     tree: Tree,
     labels: OrdMap<EntryId, i128>,
-    /// Entries that were current and came back, and may have a place on the timeline: no other ones have. Some may be gone
-    /// since.
+    /// Entries that were current and then returned to the queue. Only these can also be on the timeline. Some may have been
+    /// removed since.
     returned: OrdSet<EntryId>,
 }
 
@@ -42,12 +42,12 @@ impl Queue {
         self.tree.get(index).map(|slot| slot.entry)
     }
 
-    /// How long all songs last together.
+    /// The total duration of all songs.
     pub fn length(&self) -> Flicks {
         self.tree.length()
     }
 
-    /// What the entries hold besides what they share with their tracks: [`Song::own_bytes`](crate::event::Song::own_bytes).
+    /// The bytes that the entries do not share with their tracks: see [`Song::own_bytes`](crate::event::Song::own_bytes).
     pub fn own_bytes(&self) -> u64 {
         self.tree.own_bytes()
     }
@@ -64,8 +64,8 @@ impl Queue {
         self.labels.contains_key(&id)
     }
 
-    /// The index of the song that sounds `offset` after the first one began, and when it begins; the length of the queue
-    /// and of all its songs if none does any more.
+    /// Returns the index and start offset of the song that plays `offset` after the first one started. Past the end, it returns
+    /// the number of entries and their total duration.
     pub fn sounding(&self, offset: Flicks) -> (usize, Flicks) {
         self.tree.sounding(offset)
     }
@@ -77,7 +77,7 @@ impl Queue {
         Some(slot.entry)
     }
 
-    /// Puts an entry first that was current.
+    /// Returns an entry that was current to the front of the queue.
     pub fn push_front(&mut self, entry: Entry) {
         let id = entry.id;
         if self.insert_at(0, entry) {
@@ -85,14 +85,15 @@ impl Queue {
         }
     }
 
-    /// Just before entry `before`; at the end if that is `None`, or not here. Returns where; `None` if the entry is here
-    /// already, which then stays where it is.
+    /// Inserts an entry just before `before`, or at the end if that is `None` or not in the queue. Returns the index, or `None`
+    /// if the entry is already in the queue, in which case it stays where it is.
     pub fn insert(&mut self, entry: Entry, before: Option<EntryId>) -> Option<usize> {
         let index = before.and_then(|id| self.index_of(id)).unwrap_or(self.len());
         self.insert_at(index, entry).then_some(index)
     }
 
-    /// Returns it, and where it was. Put back elsewhere, it may have a place on the timeline all the same.
+    /// Removes an entry, and returns it with its former index. It stays in `returned`, because it may be inserted again while it
+    /// is still on the timeline.
     pub fn remove(&mut self, id: EntryId) -> Option<(usize, Entry)> {
         let index = self.index_of(id)?;
         let (before, rest) = std::mem::take(&mut self.tree).split(index);
@@ -114,18 +115,18 @@ impl Queue {
         self.tree = Tree::from_slots(&mut slots, self.tree.len());
     }
 
-    /// These may have a place on the timeline, of those that are here.
+    /// Marks those of the `begun` entries that are in the queue as returned.
     pub fn set_returned(&mut self, begun: impl Iterator<Item = EntryId>) {
         self.returned = begun.filter(|id| self.labels.contains_key(id)).collect();
     }
 
-    /// Whether entries are here that may have begun.
+    /// Whether the queue may hold entries that have already started playing.
     pub fn has_returned(&self) -> bool {
         !self.returned.is_empty()
     }
 
-    /// Brings the entry `at` and its neighbours of the same album to the gain of the loudest of them, and of `current` if
-    /// it stands right before them and is of their album. Those that have `begun` keep theirs. Returns whom it concerned.
+    /// Gives the entry at `at` and its neighbours from the same album the gain of the loudest of them. `current` counts too if it
+    /// directly precedes them and is from their album. Entries that have `begun` keep their gain. Returns the range of the run.
     pub fn level(
         &mut self,
         at: usize,
@@ -135,7 +136,7 @@ impl Queue {
         let Some(Slot { entry, .. }) = self.tree.get(at) else { return at..at };
         let album = entry.from_album();
         let (before, rest) = std::mem::take(&mut self.tree).split(at);
-        // Songs of no album have no neighbours.
+        // A song without an album is a run of its own.
         let (first, end) = match album {
             None => (at, at + 1),
             Some(album) => (at - before.last_of_album(album), at + rest.first_of_album(album)),
@@ -159,7 +160,7 @@ impl Queue {
         first..end
     }
 
-    /// Whether it was not here yet.
+    /// Inserts an entry and returns true, unless it is already in the queue.
     fn insert_at(&mut self, index: usize, entry: Entry) -> bool {
         if self.contains(entry.id) {
             return false;
@@ -174,7 +175,7 @@ impl Queue {
         true
     }
 
-    /// A label for what comes to stand at `index`; `None` if none is free there.
+    /// Returns a label for a new entry at `index`, or `None` if none is free there.
     fn label_at(&self, index: usize) -> Option<i128> {
         let label = |index: usize| self.tree.get(index).map(|slot| slot.label);
         match (index.checked_sub(1).and_then(label), label(index)) {
@@ -194,7 +195,7 @@ impl Queue {
     }
 }
 
-/// The same entries in the same order.
+/// Queues are equal if they have the same entries in the same order.
 impl PartialEq for Queue {
     fn eq(&self, other: &Self) -> bool {
         self.len() == other.len() && self.iter().eq(other.iter())
@@ -209,7 +210,7 @@ impl fmt::Debug for Queue {
     }
 }
 
-/// Each entry has an id of its own.
+/// The entries must have unique ids.
 impl FromIterator<Entry> for Queue {
     fn from_iter<I: IntoIterator<Item = Entry>>(entries: I) -> Self {
         let labels = (0..).map(|number: i128| number * LABELS_APART);
@@ -222,7 +223,7 @@ impl FromIterator<Entry> for Queue {
     }
 }
 
-/// Counts how many nodes of trees are looked at, in tests.
+/// Counts visits to tree nodes, in tests only.
 mod steps {
     #[cfg(test)]
     thread_local! {
@@ -235,7 +236,7 @@ mod steps {
     }
 }
 
-/// How many nodes of trees `work` looks at.
+/// Runs `work`, and returns the number of tree nodes that it visited along with its result.
 #[cfg(test)]
 pub(crate) fn steps_of<T>(work: impl FnOnce() -> T) -> (usize, T) {
     let before = steps::TAKEN.get();

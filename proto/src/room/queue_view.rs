@@ -1,7 +1,7 @@
-//! The queue as it stands at an instant, worked out by arithmetic.
+//! A view of the queue at an instant, computed without advancing the room.
 //!
-//! A command is judged by it. One that is refused leaves the room as it was, so it may not cost what playing the room on
-//! would: whoever sends such commands without end would have every node do that work each time.
+//! Commands are validated against this view. A rejected command leaves the room unchanged, so validation must be cheaper than
+//! advancing the room. Otherwise, a stream of invalid commands would make every node repeat that work for each of them.
 
 use super::following::Following;
 use super::{Played, Room};
@@ -10,17 +10,17 @@ use crate::event::{Entry, Repeat};
 use crate::ids::EntryId;
 use crate::time::SharedTime;
 
-/// The queue at an instant that no event is beyond.
+/// The queue at an instant by which all events have taken effect.
 pub(super) struct QueueView<'a> {
     pub room: &'a Room,
     following: Following<'a>,
-    /// How many songs have ended by themselves since the last event.
+    /// How many songs have played to their end since the last event.
     ended: usize,
     pub current: Option<Entry>,
 }
 
 impl Room {
-    /// The queue as it stands at `time`, or where the last event takes effect if that is later.
+    /// Returns the queue at `time`, or at the time when the last event takes effect if that is later.
     pub(super) fn view(&self, time: SharedTime) -> QueueView<'_> {
         let following = self.following();
         let ended = self.spans(time.max(self.timeline.last().from)).begun();
@@ -31,12 +31,12 @@ impl Room {
         QueueView { room: self, following, ended, current }
     }
 
-    /// How many songs end by themselves between the last event and `time`.
+    /// How many songs play to their end between the last event and `time`.
     pub(crate) fn ended_by(&self, time: SharedTime) -> usize {
         self.view(time).ended
     }
 
-    /// The id of an entry that is added at `time`.
+    /// The id that an entry would get if it were added at `time`.
     pub(crate) fn next_entry_at(&self, time: SharedTime) -> EntryId {
         self.view(time).next_entry()
     }
@@ -47,7 +47,7 @@ impl QueueView<'_> {
         self.current.as_ref().map(|entry| entry.id)
     }
 
-    /// How many entries wait for their turn.
+    /// The number of upcoming entries.
     pub fn waiting(&self) -> usize {
         let waited = self.room.upcoming.len();
         match self.room.repeat {
@@ -71,7 +71,7 @@ impl QueueView<'_> {
         first.filter(|_| self.waiting() > 0)
     }
 
-    /// Where an upcoming entry stands.
+    /// The index of an entry among the upcoming ones.
     pub fn index_of(&self, id: EntryId) -> Option<usize> {
         let index = match self.room.repeat {
             Repeat::One => self.room.upcoming.index_of(id)?,
@@ -80,23 +80,23 @@ impl QueueView<'_> {
         (index < self.waiting()).then_some(index)
     }
 
-    /// All upcoming entries of a room that repeats nothing.
+    /// All upcoming entries. This is only valid while repeat is off.
     pub fn upcoming(&self) -> impl Iterator<Item = Entry> {
         self.room.upcoming.iter().skip(self.ended)
     }
 
-    /// How many of a person's entries wait. Looks at the whole queue.
+    /// Counts a person's upcoming entries. This scans the whole queue.
     pub fn waiting_of(&self, person: &Author) -> usize {
         let is_own = |entry: &Entry| entry.added_by == *person;
         if self.room.repeat == Repeat::Off {
             return self.upcoming().filter(is_own).count();
         }
-        // The room has the same songs all the time, and one of them is current.
+        // With repeat on, the set of songs stays the same, and one of them is current.
         let all = self.room.current().cloned().into_iter().chain(self.room.upcoming.iter());
         all.filter(is_own).count() - usize::from(self.current.as_ref().is_some_and(is_own))
     }
 
-    /// The id of an entry that is added now.
+    /// The id that an entry would get if it were added at the view's instant.
     pub fn next_entry(&self) -> EntryId {
         let rounds = if self.room.repeat == Repeat::Off { 0 } else { self.ended as u64 };
         EntryId(self.room.next_entry.saturating_add(rounds))
@@ -105,7 +105,7 @@ impl QueueView<'_> {
     /// The song that was played last, and whether it is queued again.
     pub fn last_played(&self) -> Option<(Entry, bool)> {
         let room = self.room;
-        // A song that is repeated alone is no history yet.
+        // With `Repeat::One`, finished rounds do not enter the history.
         if self.ended == 0 || room.repeat == Repeat::One {
             let Played { entry, again } = room.history.back()?;
             return Some((entry.clone(), again.is_some_and(|id| room.is_queued(id))));

@@ -1,4 +1,4 @@
-//! Who may send which command. `docs/reference/rules.md` has this as a table, and a test keeps the two the same.
+//! Authorization of room commands. `docs/reference/rules.md` has the same rules as a table, and a test keeps the two in sync.
 
 use super::Room;
 use crate::author::Author;
@@ -7,9 +7,10 @@ use crate::denial::Denial;
 use crate::rules::{Access, MemberChange, Role, Settings, Switch};
 use crate::time::SharedTime;
 
-/// Whether a person with a role may send a command to a room, where it would take effect at `at`.
+/// Checks whether a person with this role may send a command that would take effect in the room at `at`.
 ///
-/// `apply` asks this for each command. A node asks it before it proposes one, so that most refusals cost no log entry.
+/// `apply` calls this for every command. A node also calls it before it proposes a command, so that most refusals cost no log
+/// entry.
 pub fn may(
     person: &Author,
     role: Role,
@@ -21,7 +22,7 @@ pub fn may(
     let is_own = |entry| room.entry(entry).is_some_and(|entry| entry.added_by == *person);
     let guests_if = |switch| if settings.is_on(switch) { Role::Guest } else { Role::Dj };
     let needed = match *command {
-        // The room is there, so this changes nothing.
+        // The room already exists, so this changes nothing.
         Command::Create { .. } => Role::Listener,
         Command::Enqueue { next: false, .. } => guests_if(Switch::GuestsAdd),
         Command::Enqueue { next: true, .. } => {
@@ -32,7 +33,7 @@ pub fn may(
         {
             Role::FOR_OWN_SONGS
         }
-        // To remove the current song is to skip it.
+        // Removing the current song also skips it.
         Command::Remove { entry } if room.view(at).current_id() == Some(entry) => {
             guests_if(Switch::GuestsRemove).max(guests_if(Switch::GuestsSkip))
         }
@@ -51,7 +52,7 @@ pub fn may(
         Command::Member { person: ref whom, change: MemberChange::Kick } => {
             needed_to_kick(person, whom, settings, room)
         }
-        // Among people without logins, anybody could take the owner's name.
+        // Without logins, anybody could use the owner's name anyway.
         Command::Rename { .. } if person.id().is_none() && !room.has_verified_owner() => Role::Dj,
         Command::Rename { .. }
         | Command::Configure(_)
@@ -68,12 +69,12 @@ pub fn may(
 }
 
 impl Role {
-    /// The least that removes, skips and annotates its own songs.
+    /// The lowest role that may remove, skip and annotate its own songs.
     pub(crate) const FOR_OWN_SONGS: Self = Self::Guest;
 }
 
 impl Settings {
-    /// How many more songs a person may add while so many of theirs are `waiting`; never 0.
+    /// Returns how many more songs a person may add, given how many of theirs are `waiting`. It returns an error instead of 0.
     pub(crate) fn may_add(
         &self,
         role: Role,
@@ -89,10 +90,10 @@ impl Settings {
     }
 }
 
-/// A DJ kicks those below, and everybody may leave.
+/// Returns the role that `person` needs to kick `whom`. A DJ may kick lower roles, and people may normally remove themselves.
 fn needed_to_kick(person: &Author, whom: &Author, settings: &Settings, room: &Room) -> Role {
     let role = room.role_of(whom).unwrap_or(Role::Listener);
-    // They could come back by the code, with more rights than they were given.
+    // After leaving, they could rejoin with the room code and get a higher role than they were given.
     let would_rise = settings.access != Access::Private && role < settings.visitors;
     match whom == person {
         true if !would_rise => Role::Listener,

@@ -1,8 +1,8 @@
-//! What a room plays again ([`Repeat`]).
+//! Repeated songs ([`Repeat`]).
 //!
-//! A song that comes again is an entry of its own, which is called the next *round* of the one that was played. It has an id
-//! of its own, which is fixed as soon as the song before it is current. All this follows from the room's events and the
-//! lengths of its songs. So nobody sends a message when a song comes again, and everybody knows in time what follows.
+//! Each repetition of a song is a new entry, called the next *round* of the entry that was played. Its id is reserved as soon as
+//! the previous round becomes current. Rounds follow deterministically from the room's events and the lengths of its songs, so a
+//! repetition needs no message, and every listener knows in advance what comes next.
 
 use std::borrow::Cow;
 
@@ -16,7 +16,7 @@ use crate::limits;
 use crate::time::{Flicks, SharedTime};
 
 impl Room {
-    /// What follows the current song if nothing happens.
+    /// Returns the songs that follow the current one if no further event occurs.
     pub(super) fn following(&self) -> Following<'_> {
         Following {
             queue: &self.upcoming,
@@ -27,9 +27,9 @@ impl Room {
         }
     }
 
-    /// The room as it is at `time` if nothing happens before.
+    /// Returns the room as it will be at `time` if no event occurs before then.
     pub(super) fn played_on(&self, time: SharedTime) -> Cow<'_, Self> {
-        // No clock comes further.
+        // No valid clock reading is later than this.
         let time = time.min(SharedTime(INSTANT_MAX));
         if self.timeline.last().end().is_none_or(|end| end > time) {
             return Cow::Borrowed(self);
@@ -39,7 +39,7 @@ impl Room {
         Cow::Owned(room)
     }
 
-    /// Gives the next round of the current song its id, if it is to have one.
+    /// Reserves an id for the next round of the current song if repeat is on.
     pub(super) fn name_round(&mut self) {
         self.round = None;
         if self.repeat != Repeat::Off && self.current().is_some() {
@@ -48,29 +48,29 @@ impl Room {
         }
     }
 
-    /// Sets what is played again from now on.
+    /// Sets the repeat mode.
     pub(super) fn set_repeat(&mut self, repeat: Repeat) {
         let before = std::mem::replace(&mut self.repeat, repeat);
-        // Between the two ways to repeat, the next round stays who it is.
+        // A switch between `All` and `One` keeps the id of the next round.
         if before == Repeat::Off || repeat == Repeat::Off {
             self.name_round();
         }
     }
 
-    /// The current song ended at `at`, and begins anew as an entry of its own. It is no history yet.
+    /// Restarts the current song, which ended at `at`, as the new entry `id`. The finished round does not enter the history.
     pub(super) fn begin_again(&mut self, id: EntryId, at: SharedTime) {
         let Some(current) = self.current().cloned() else { return };
-        // If the history has an earlier round of it, that one is followed by this one now.
+        // If the history has an earlier round of this song, link it to the new entry.
         let before = self.history.iter_mut().find(|played| played.again == Some(current.id));
         before.into_iter().for_each(|played| played.again = Some(id));
         self.continue_with(at, Some(Entry { id, ..current }));
     }
 
-    /// The current song goes to the history. If the room repeats all songs, its next round is queued, at the gain that it had:
-    /// songs keep theirs from round to round, since nobody could say in time that one changes.
+    /// Moves the current song to the history. With `Repeat::All`, its next round is queued with the same gain, because listeners
+    /// could not be told of a new gain in time.
     pub(super) fn retire_current(&mut self, turnover: &mut Turnover) {
         let Some(entry) = self.current().cloned() else { return };
-        // Of all rounds of one entry, the history has the last.
+        // The history keeps only the last round of an entry.
         let before = self.history.iter().position(|played| played.again == Some(entry.id));
         turnover.gone.extend(
             before.and_then(|index| self.history.remove(index)).map(|played| played.entry.usage()),
@@ -87,7 +87,8 @@ impl Room {
         }
     }
 
-    /// The last played song leaves the history, and with it its next round: a song that is played again is not queued besides.
+    /// Takes the last played song out of the history, and makes way for it by moving the current song back to the queue. The
+    /// played song's next round is dropped, so that the song is not queued twice.
     pub(super) fn take_back(&mut self, turnover: &mut Turnover) -> Option<Entry> {
         let Played { entry, again } = self.history.pop_back()?;
         if let Some((at, round)) = again.and_then(|round| self.upcoming.remove(round)) {
@@ -102,16 +103,16 @@ impl Room {
         Some(entry)
     }
 
-    /// While a room plays on to `time`: lets whole rounds pass at once, save for the last ones. What is remembered of these is
-    /// the same as if each song had been played on by itself. `first` is the first id that was given since the room plays on,
-    /// and `ended` says how many songs have ended since.
+    /// Skips whole rounds in one step while the room advances to `time`. The last rounds are left to be played song by song, so
+    /// the resulting state is the same as without this shortcut. `first` is the first id issued during this advance, and `ended`
+    /// is the number of songs that have ended during it.
     pub(super) fn pass_rounds(&mut self, first: u64, ended: u64, time: SharedTime) {
         if self.repeat == Repeat::Off {
             return;
         }
         let once = self.following().once();
         let songs = once as u64 + 1;
-        // After two rounds and a song, all that is queued, and all rounds that are remembered, came about since.
+        // After two rounds and one song, all queued entries and all rounds in the history were created during this advance.
         if ended <= 2 * songs {
             return;
         }

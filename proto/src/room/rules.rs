@@ -1,4 +1,4 @@
-//! What a room holds besides its music, and how that stands in snapshots.
+//! A room's settings, members, votes, turns and notes, and their encoding in snapshots.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -13,19 +13,19 @@ use crate::ids::{EntryId, Revision};
 use crate::rules::{Role, Setting, Settings};
 use crate::wire::v1 as wire;
 
-// Round numbers above what each takes, in memory and in a snapshot.
+// These are rounded upper bounds on the size of each item, both in memory and in a snapshot.
 const SETTINGS_BYTES: usize = 512;
 const ITEM_BYTES: usize = 256;
 const NOTE_TEXT_BYTES: usize = 512;
 const PIN_BYTES: usize = 32;
 
-/// A clone shares all that it holds.
+/// The state of a room other than its queue and playback. Clones share their collections.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Rules {
     pub settings: Settings,
-    /// `None`: who created the room.
+    /// `None` means that the room's creator owns it.
     pub owner: Option<Author>,
-    /// Without the owner.
+    /// The members other than the owner.
     pub members: OrdMap<Author, Member>,
     pub banned: OrdSet<Author>,
     pub votes: Votes,
@@ -39,17 +39,17 @@ pub(super) struct Rules {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Member {
     pub role: Role,
-    /// The event by which the person came.
+    /// The revision of the event by which the person joined.
     pub since: Revision,
 }
 
 impl Room {
-    /// What its owner has set.
+    /// The settings that the owner has chosen.
     pub fn settings(&self) -> &Settings {
         &self.rules.settings
     }
 
-    /// Folds an event that leaves the music alone.
+    /// Applies an event that changes only the rules.
     pub(super) fn change_rules(&mut self, event: &Event) {
         match event.kind {
             EventKind::Voted { entry, needed, .. } => self.add_vote(entry, &event.by, needed),
@@ -65,14 +65,14 @@ impl Room {
 }
 
 impl Rules {
-    /// How many people and notes it lists.
+    /// The number of people and notes in all lists.
     pub fn items(&self) -> usize {
         let people =
             self.members.len() + self.banned.len() + self.votes.voters.len() + self.had_turn.len();
         people + self.notes.len()
     }
 
-    /// What it adds to the weight of a room.
+    /// The bytes that the rules add to the accounted size of a room.
     pub fn bytes(&self) -> u64 {
         let is_set = self.settings != Settings::default() || self.owner.is_some();
         let lists = self.items() * ITEM_BYTES
@@ -81,7 +81,7 @@ impl Rules {
         (usize::from(is_set) * SETTINGS_BYTES + lists) as u64
     }
 
-    /// With the first `items` of its items. `None`: there is nothing to say.
+    /// Encodes the rules with only their first `items` items. Returns `None` if the result would be empty.
     pub fn write(&self, items: usize) -> Option<Box<wire::RoomRules>> {
         let default = Settings::default();
         let changed = self.settings.each().filter(|setting| default.with(*setting) != default);
@@ -95,7 +95,7 @@ impl Rules {
         (wire != wire::RoomRules::default()).then(|| Box::new(wire))
     }
 
-    /// Some of its items, which are numbered through all lists.
+    /// Encodes a range of the items, which are numbered consecutively across all lists.
     pub fn write_items(&self, mut range: Range<usize>) -> wire::RoomRules {
         let member = |(person, member): (&Author, &Member)| wire::RoomMember {
             person: Some(person.to_ref()),

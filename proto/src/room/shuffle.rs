@@ -1,4 +1,4 @@
-//! Another order for a queue, which follows from a number: everybody who knows the number has the same order.
+//! Deterministic shuffling: every node and listener derives the same order from the same seed.
 
 use std::collections::BTreeSet;
 
@@ -7,20 +7,20 @@ use crate::event::Entry;
 use crate::ids::EntryId;
 
 impl Room {
-    /// Puts the upcoming entries into the order that `seed` gives them. Takes steps in proportion to the queue's length.
+    /// Puts the upcoming entries into the order that `seed` determines. The cost grows with the length of the queue.
     pub(super) fn shuffle(&mut self, seed: u64) {
         let mut entries: Vec<Entry> = self.upcoming.iter().collect();
         entries.sort_by_cached_key(|entry| drawn(seed, entry.id));
         self.reorder(entries);
     }
 
-    /// Takes the upcoming entries in another order. Neighbours of one album come to one gain, as where a queue is edited; what has
-    /// begun keeps its own.
+    /// Replaces the upcoming entries with a permutation of them. As after any other edit, adjacent songs from one album get the
+    /// same gain, except for entries that have started playing.
     pub(super) fn reorder(&mut self, mut entries: Vec<Entry>) {
         let begun: BTreeSet<EntryId> = self.begun().collect();
         let mut current = self.current();
         for run in entries.chunk_by_mut(is_one_album) {
-            // Only the first ones follow the current song.
+            // Only the first run directly follows the current song.
             let followed = current.take().filter(|current| is_one_album(current, &run[0]));
             let own = run.iter().filter_map(|entry| entry.own_gain);
             let known = followed.map(|current| current.gain).into_iter().chain(own);
@@ -38,11 +38,11 @@ fn is_one_album(one: &Entry, next: &Entry) -> bool {
     one.from_album().is_some() && one.from_album() == next.from_album()
 }
 
-/// The number that `seed` draws for an entry; no two entries get the same. It may never change: the order of queues follows
-/// from it on every node and listener.
+/// Returns an entry's sort key for `seed`. No two entries get the same key. This function must never change, because every node
+/// and listener derives the order of queues from it.
 ///
-/// This is SplitMix64 (Steele, Lea and Flood, "Fast splittable pseudorandom number generators", OOPSLA 2014), whose output
-/// of the entry's number is taken.
+/// This is SplitMix64 (Steele, Lea and Flood, "Fast splittable pseudorandom number generators", OOPSLA 2014). The entry id
+/// selects which output of the sequence is used.
 pub(super) fn drawn(seed: u64, entry: EntryId) -> u64 {
     let mut mixed = seed.wrapping_add(entry.0.wrapping_mul(0x9E37_79B9_7F4A_7C15));
     mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);

@@ -1,5 +1,5 @@
-//! Properties of one room: its arithmetic against a model that counts flick by flick, and that it
-//! does not matter in how many steps a room plays on.
+//! Property tests of one room. They compare its computed state with a model that steps flick by flick, and check that the number
+//! of steps in which a room advances makes no difference.
 
 mod counting;
 
@@ -16,32 +16,32 @@ use crate::level::FeatureLevel;
 use crate::time::FLICKS_PER_SECOND;
 use crate::wire::v1::{Loudness, Track};
 
-/// How a test's time runs: `flicks` in a tick, songs being whole ticks long.
+/// The time scale of a test: a tick lasts `flicks`, and every song lasts a whole number of ticks.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Tick {
     flicks: i64,
 }
 
-/// So short that a model can count the flicks, and nothing is ever pruned.
+/// A tick so short that the model can step through every flick, and that no piece is ever pruned.
 pub(super) const FLICK: Tick = Tick { flicks: 1 };
-/// Thirty of them make the ten seconds after which pieces are pruned.
+/// A third of a second. Thirty ticks make the ten seconds after which pieces are pruned.
 const THIRD: Tick = Tick { flicks: FLICKS_PER_SECOND / 3 };
 
-/// One attempt at an edit: `wait` ticks after the last, announced `lead` ticks ahead.
+/// One attempted edit. It is stamped `wait` ticks after the previous one, and takes effect `lead` ticks later.
 #[derive(Clone, Debug)]
 pub(super) struct Attempt {
     pub(super) wait: i64,
     pub(super) lead: i64,
     pub(super) edit: Edit,
-    /// How far on the way to its effect a room plays on by itself before, in 1/8.
+    /// The intermediate times to which the room advances first, in eighths of the time until the edit takes effect.
     pub(super) pauses: Vec<i64>,
 }
 
 #[derive(Clone, Debug)]
 pub(super) enum Edit {
-    /// An entry of so many ticks.
+    /// The length of the song in ticks, and whether it plays next.
     Enqueue(u64, bool),
-    /// Which of the queue's entries, and where to.
+    /// The index of an entry in the queue. `Move` also has the index of its target.
     Remove(usize),
     Move(usize, Option<usize>),
     Clear,
@@ -50,13 +50,13 @@ pub(super) enum Edit {
     Seek(i64),
     Skip,
     Back,
-    /// To the name of this number.
+    /// The number that becomes the room's name.
     Rename(u8),
-    /// To one of the queue's entries.
+    /// The index of an entry in the queue.
     Jump(usize),
     Shuffle(u64),
     Repeat(Repeat),
-    /// The epoch's floor: so many ticks before the stamp.
+    /// A new clock epoch whose floor is this many ticks before the stamp.
     Epoch(i64),
 }
 
@@ -104,7 +104,7 @@ impl Tick {
         }
     }
 
-    /// What `edit` comes to in `room`, if anything.
+    /// Returns the event that `edit` causes in `room`, if any.
     pub(super) fn judge(
         self,
         room: &Room,
@@ -114,7 +114,7 @@ impl Tick {
     ) -> Option<EventKind> {
         let queue = room.queue_at(at);
         let current = room.at(at).entry.map(|entry| entry.id);
-        // Past the queue: one that may have been there before.
+        // An index past the end of the queue gives an id that may have been in it earlier.
         let id =
             |index: usize| queue.get(index).map_or(EntryId(1 + index as u64), |entry| entry.id);
         let mut song = None;
@@ -162,13 +162,13 @@ impl Tick {
         if room.repeat == Repeat::Off {
             return judged.ok().flatten();
         }
-        // These songs are too short to be repeated, save for those who don't know the rule.
+        // These songs are too short to be repeated, so validate with repeat off to avoid that rule.
         let mut lenient = room.played_on(at).into_owned();
         lenient.repeat = Repeat::Off;
         judge(&lenient).ok().flatten()
     }
 
-    /// The room that the attempts make, and its events.
+    /// Runs the attempts, and returns the resulting room and its events.
     fn live(self, attempts: &[Attempt]) -> (Room, Vec<Event>) {
         let begin = self.begin();
         let mut room = Room::begin(&begin).expect("a Created event");
@@ -190,7 +190,7 @@ proptest! {
     #[test]
     fn arithmetic_equals_counting(attempts in attempts()) {
         let (room, events) = FLICK.live(&attempts);
-        // An epoch stops the clock from its floor on, or from the last change that was announced.
+        // A new epoch pauses playback from its floor, or from the last scheduled change if that is later.
         let stops: Vec<_> = events.windows(2).filter_map(|pair| match pair[1].kind {
             EventKind::EpochBumped { floor, .. } => Some(floor.max(pair[0].effective_at)..pair[1].effective_at),
             _ => None,
@@ -223,13 +223,13 @@ proptest! {
     fn spans_join_and_say_what_sounds(attempts in attempts(), from in 0..200i64) {
         let (room, _) = FLICK.live(&attempts);
         let mut joint = None;
-        // A room that repeats goes on for ever.
+        // With repeat on, the spans may never end.
         let ends = room.repeat == Repeat::Off;
         for span in room.spans(SharedTime(from)).take(if ends { usize::MAX } else { 100 }) {
             let begin = span.from.max(SharedTime(from));
             prop_assert!(joint.is_none_or(|joint| joint == span.from));
             prop_assert!(span.until.is_none_or(|until| until > begin));
-            // Just as long as it says, the same thing sounds.
+            // `at` agrees with the span at its first and last instants.
             for time in [Some(begin), span.until.map(|until| until - Flicks(1))].into_iter().flatten() {
                 let sounding = room.at(time);
                 prop_assert_eq!(sounding.entry, span.entry.clone());
@@ -249,7 +249,7 @@ proptest! {
         let mut in_steps = at_once.clone();
         let pauses: Vec<_> = attempts.iter().map(|attempt| attempt.pauses.clone()).collect();
         for (event, mut pauses) in events[1..].iter().zip(pauses) {
-            // Up to where the event begins to change things: an epoch's floor, or its effect.
+            // Advance no further than the event's first effect, which is an epoch's floor or else `effective_at`.
             let end = match event.kind {
                 EventKind::EpochBumped { floor, .. } => floor.max(in_steps.last_effective()),
                 _ => event.effective_at,

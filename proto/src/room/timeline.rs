@@ -1,9 +1,9 @@
-//! What sounds at which instant.
+//! The timeline, which determines what plays at each instant.
 //!
-//! A timeline is a short list of pieces. Each says: from this instant on, this entry, from this
-//! position, with the clock running or not. What sounds at an instant is arithmetic on the piece
-//! that holds it. Song lengths are exact, so the last piece also tells when its song ends, and
-//! the queue tells what comes after it: the end of a song needs no message.
+//! A timeline is a short list of pieces. Each piece gives a start time, an entry, a position in it, and whether it plays or is
+//! paused. The state at an instant is computed from the piece that contains the instant. Song lengths are exact, so the last
+//! piece also determines when its song ends, and the queue determines what comes next. The end of a song therefore needs no
+//! message.
 
 use std::collections::VecDeque;
 
@@ -13,29 +13,29 @@ use crate::ids::EntryId;
 use crate::limits;
 use crate::time::{Flicks, SharedTime};
 
-/// One stretch of a room's past, present or announced future.
+/// One interval of a room's past, present or scheduled future.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Piece {
     /// When it begins. It ends where the next piece begins.
     pub from: SharedTime,
-    /// What is current; `None`: nothing is queued.
+    /// The current entry, or `None` if the queue is empty.
     pub entry: Option<Entry>,
-    /// Where in the entry it begins.
+    /// The position in the entry at `from`.
     pub position: Flicks,
-    /// Whether the clock runs.
+    /// Whether the room is playing rather than paused.
     pub playing: bool,
 }
 
 impl Piece {
-    /// When its song ends if nobody does anything.
+    /// Returns when the song ends if no further event occurs, or `None` if no song is playing.
     pub fn end(&self) -> Option<SharedTime> {
         let entry = self.entry.as_ref().filter(|_| self.playing)?;
         Some(self.from + (entry.length() - self.position))
     }
 }
 
-/// The pieces of a room, by `from`, without two at the same instant: what lasted no time was never heard.
-/// They are few, however many commands come: each snapshot holds them all.
+/// The pieces of a room, with strictly increasing `from`. A piece of zero length was never heard, so it is dropped. Their number
+/// is bounded however many commands arrive, because every snapshot holds them all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Timeline {
     past: VecDeque<Piece>,
@@ -43,17 +43,17 @@ pub(super) struct Timeline {
 }
 
 impl Timeline {
-    /// A timeline begins with one piece; before it there was silence.
+    /// Creates a timeline with one piece. The time before it is silent.
     pub fn new(first: Piece) -> Self {
         Self { past: VecDeque::new(), last: first }
     }
 
-    /// The piece that nothing known follows. It says what is current once all is in effect.
+    /// Returns the last piece, which gives the state once all events have taken effect.
     pub fn last(&self) -> &Piece {
         &self.last
     }
 
-    /// Every piece, by `from`.
+    /// Returns all pieces in time order.
     pub fn pieces(&self) -> impl Iterator<Item = &Piece> {
         self.past.iter().chain([&self.last])
     }
@@ -63,7 +63,7 @@ impl Timeline {
         self.past.iter_mut().chain([&mut self.last]).filter_map(|piece| piece.entry.as_mut())
     }
 
-    /// Goes on with another piece. One that begins where the last one did takes its place.
+    /// Appends a piece. It replaces the last piece if both start at the same instant.
     pub fn push(&mut self, piece: Piece) {
         let before = std::mem::replace(&mut self.last, piece);
         if before.from < self.last.from {
@@ -74,8 +74,8 @@ impl Timeline {
         }
     }
 
-    /// Drops the past piece that lasts the shortest, so that the one before it lasts on in its place:
-    /// of those whose song lasts so long. What sounds once all is in effect is the last piece's, and stays.
+    /// Drops the shortest past piece, which extends its predecessor. A piece only qualifies if the predecessor's song is long
+    /// enough to cover it. The last piece is never dropped, so the final state does not change.
     fn drop_shortest(&mut self) {
         let ends = |index: usize| self.piece(index + 1).map(|next| next.from);
         let lasts_on =
@@ -83,11 +83,11 @@ impl Timeline {
         let droppable = (1..self.past.len()).filter(|index| lasts_on(*index));
         let shortest =
             droppable.min_by_key(|index| ends(*index).map(|end| end.since(self.past[*index].from)));
-        // Songs of a few frames each: then nothing may last on, and the oldest piece goes.
+        // With songs of a few frames each, no piece may qualify. The oldest one is dropped then.
         self.past.remove(shortest.unwrap_or(0));
     }
 
-    /// Forgets what ended long before `stamp`: no clock in the cluster is that far behind.
+    /// Drops the pieces that ended long before `stamp`. No clock in the cluster is that far behind.
     pub fn prune(&mut self, stamp: SharedTime) {
         let kept_from = stamp - Flicks::from_secs(limits::PIECE_KEPT_SECS);
         while !self.past.is_empty() && self.piece(1).is_some_and(|next| next.from <= kept_from) {
@@ -95,7 +95,7 @@ impl Timeline {
         }
     }
 
-    /// Whether, on the pieces that are kept, another entry took the place of `entry` before its end.
+    /// Whether the retained pieces show that another entry replaced `entry` before its end.
     pub fn was_cut_short(&self, entry: EntryId) -> bool {
         let is = |piece: &Piece| piece.entry.as_ref().is_some_and(|its| its.id == entry);
         let pairs = self.pieces().zip(self.pieces().skip(1));
@@ -108,13 +108,13 @@ impl Timeline {
         self.past.get(index).or((index == self.past.len()).then_some(&self.last))
     }
 
-    /// All that sounds from `time` on, if this is `following` the last piece's song.
+    /// Returns the spans from `time` on. `following` holds the songs after that of the last piece.
     pub fn spans<'a>(&'a self, following: Following<'a>, time: SharedTime) -> Spans<'a> {
         let begun = self.past.partition_point(|piece| piece.from <= time)
             + usize::from(self.last.from <= time);
         let at = begun.checked_sub(1).map_or(At::Before, At::Piece);
         let mut spans = Spans { timeline: self, following, at };
-        // Songs that ended by themselves before `time` are passed over.
+        // Skip the songs that played to their end before `time`.
         let last = begun == self.past.len() + 1;
         if let Some(end) = self.last.end().filter(|end| last && *end <= time) {
             let (index, begin) = following.sounding(time.since(end));
@@ -124,18 +124,18 @@ impl Timeline {
     }
 }
 
-/// A stretch of time in which one entry sounds without a jump, or stands still, or nothing does.
+/// An interval in which one entry plays continuously, one entry is paused, or there is no entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Span {
     /// When it begins.
     pub from: SharedTime,
-    /// When it ends by what is known now; `None`: it does not.
+    /// When it is due to end, or `None` if no end is scheduled.
     pub until: Option<SharedTime>,
-    /// What is current; `None`: nothing is.
+    /// The current entry, if there is one.
     pub entry: Option<Entry>,
-    /// The position in it at `from`.
+    /// The position in the entry at `from`.
     pub position: Flicks,
-    /// Whether the clock runs.
+    /// Whether the room is playing rather than paused.
     pub playing: bool,
 }
 
@@ -164,15 +164,15 @@ enum At {
     Before,
     /// In the piece of this index.
     Piece(usize),
-    /// After the last piece's song ended: in the song of this index that follows, or past them all.
+    /// After the last piece's song has ended: in the following song with this index, or past all of them.
     Queue { from: SharedTime, index: usize },
-    /// After what lasts for ever.
+    /// After a span that never ends.
     End,
 }
 
 impl Spans<'_> {
-    /// How many of the following entries have begun by the span that comes next: with the last
-    /// piece's song, as many songs have ended by themselves.
+    /// Returns how many of the following entries have started as of the next span. This is also how many songs have played to
+    /// their end, including that of the last piece.
     pub(crate) fn begun(&self) -> usize {
         match self.at {
             At::Queue { index, .. } => index + 1,
@@ -274,7 +274,7 @@ mod tests {
             let short = entry(96);
             for (wait, is_long, position, playing) in pieces {
                 let last = timeline.last();
-                // As a room plays on: a song ends where it ends.
+                // As in a real room, the next piece starts no later than the end of the song.
                 let next = last.from + Flicks::from_millis(wait);
                 let from = last.end().map_or(next, |end| end.min(next));
                 let (entry, position) =

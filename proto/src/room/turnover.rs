@@ -1,17 +1,17 @@
-//! What a room tells its shard of entries that came and went, so that the shard can count without looking at queues.
+//! Reports the entries that a room added and dropped, so that its shard can keep counts without scanning queues.
 
 use super::Room;
 use crate::event::Entry;
 use crate::ids::{PersonId, TrackId};
 
-/// Entries that came to be queued or remembered, and those that are so no longer.
+/// The entries that were added to a room, and those that are no longer in its queue or history.
 #[derive(Debug, Default)]
 pub(crate) struct Turnover {
     pub came: Vec<Usage>,
     pub gone: Vec<Usage>,
 }
 
-/// What is counted of one entry.
+/// The properties of an entry that the shard counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Usage {
     pub track: TrackId,
@@ -26,7 +26,7 @@ impl Entry {
 }
 
 impl Room {
-    /// Of each entry that is queued, current or remembered.
+    /// Returns the usage of the current entry and of each entry in the history and the queue.
     pub(crate) fn usages(&self) -> impl Iterator<Item = Usage> {
         let known = self.history().chain(self.current()).map(Entry::usage);
         known.chain(self.upcoming.iter().map(|entry| entry.usage()))

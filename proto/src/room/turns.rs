@@ -1,10 +1,10 @@
 //! Fair turns: in each *lap* of the queue, every person has one song.
 //!
-//! A room remembers who has played a song in this lap, and nothing else. A new lap begins when one of them plays another song.
-//! So a newcomer joins the lap that is running, and is one song ahead of the others at most.
+//! The room stores only who has played a song in this lap. A new lap begins when one of them plays another song. So a newcomer
+//! joins the current lap, and is at most one song ahead of the others.
 //!
-//! The queue is sorted when an event is folded. A song that ends by itself changes nobody's place, so listeners still know
-//! what follows without a message.
+//! The queue is sorted when an event is applied. The end of a song never changes the order, so listeners still know what follows
+//! without a message.
 
 use std::collections::BTreeMap;
 
@@ -18,25 +18,25 @@ use crate::limits::COUNTED_ENTRIES_MAX;
 use crate::rules::Switch;
 use crate::time::{Flicks, SharedTime};
 
-/// A song that is left before this position costs no turn.
+/// A song that is cut short before this position does not use up a turn.
 const TURN_FROM: Flicks = Flicks::from_secs(30);
 
-/// Why an entry stands where it does.
+/// The reason for an entry's position in the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Turn {
-    /// Somebody has placed it by hand. It stays there, and costs no turn.
+    /// Somebody has placed the entry manually. It stays there, and does not use up a turn.
     Pinned,
-    /// It comes in the turn of the person who added it.
+    /// The entry plays in the turn of the person who added it.
     InLap {
         /// Whether the person has played in this lap, or plays now.
         had_turn: bool,
-        /// How many songs of the person wait before it.
+        /// How many of the person's songs are queued before it.
         behind_own: usize,
     },
 }
 
 impl Turn {
-    /// In which lap the entry comes; 0: in this one.
+    /// The lap in which the entry plays, where 0 is the current lap. `None` for a pinned entry.
     pub fn lap(self) -> Option<usize> {
         match self {
             Self::Pinned => None,
@@ -46,7 +46,8 @@ impl Turn {
 }
 
 impl Room {
-    /// The turn of each entry that waits at `time`. Empty without fair turns. Automatic songs have none.
+    /// Returns the turn of each entry that is upcoming at `time`. The map is empty without fair turns, and omits automatically
+    /// added songs.
     pub fn turns_at(&self, time: SharedTime) -> BTreeMap<EntryId, Turn> {
         let turns = if self.is_fair() { self.played_on(time).turns() } else { Vec::new() };
         let chosen = turns.into_iter().filter(|(entry, _)| !entry.added_by.is_automatic());
@@ -57,12 +58,12 @@ impl Room {
         self.rules.pinned.contains(&entry)
     }
 
-    /// Who has a song in the lap that runs at `time`, the current one included.
+    /// Who has had a turn in the lap that is current at `time`, counting the current song.
     pub(crate) fn had_turn_at(&self, time: SharedTime) -> OrdSet<Author> {
         if self.is_fair() { self.played_on(time).had_turn_after_current() } else { OrdSet::new() }
     }
 
-    /// A room that repeats keeps its order.
+    /// Whether fair turns apply. They do not while repeat is on, so that the queue keeps its order.
     fn is_fair(&self) -> bool {
         self.settings().is_on(Switch::FairTurns) && self.repeat == Repeat::Off
     }
@@ -95,7 +96,7 @@ impl Room {
         had_turn
     }
 
-    /// The current song is left at `at`.
+    /// Counts the current song, which stops at `at`, as a turn if it has ended or has played long enough.
     pub(super) fn count_turn(&mut self, at: SharedTime) {
         let has_ended = || self.timeline.last().end().is_some_and(|end| end <= at);
         if self.is_fair() && (has_ended() || self.at(at).position >= TURN_FROM) {
@@ -103,7 +104,7 @@ impl Room {
         }
     }
 
-    /// Brings the queue into the fair order, after an event of this kind.
+    /// Sorts the queue into the fair order after an event of this kind.
     pub(super) fn take_turns(&mut self, kind: &EventKind) {
         if !self.is_fair() {
             self.rules.had_turn.clear();
@@ -126,7 +127,7 @@ impl Room {
         if free.is_sorted_by_key(|(lap, _)| *lap) {
             return;
         }
-        // The sort is stable: within a lap, whoever stood first stays first.
+        // The sort is stable, so entries keep their order within a lap.
         free.sort_by_key(|(lap, _)| *lap);
         let mut free = free.into_iter().map(|(_, entry)| entry);
         let sorted =

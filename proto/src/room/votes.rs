@@ -1,4 +1,4 @@
-//! Votes to skip the current song. They vanish when another entry is current.
+//! Votes to skip the current song. They are reset when another entry becomes current.
 
 use imbl::OrdSet;
 
@@ -9,22 +9,22 @@ use crate::ids::EntryId;
 use crate::level::FeatureLevel;
 use crate::rules::votes_needed;
 
-/// The votes against one entry.
+/// The votes to skip one entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Votes {
     /// Who has voted.
     pub voters: OrdSet<Author>,
-    /// How many votes were needed when the last one came; 0: none came.
+    /// How many votes were needed when the last one was cast, or 0 if none was.
     pub needed: u32,
 }
 
 impl Room {
-    /// The votes against an entry.
+    /// Returns the votes to skip an entry. Only the current entry has any.
     pub fn votes(&self, entry: EntryId) -> Votes {
         if self.current_id() == Some(entry) { self.rules.votes.clone() } else { Votes::default() }
     }
 
-    /// A second vote of one person adds nothing, but it may be enough by now.
+    /// Validates a vote. A person's second vote is not counted, but it causes the skip if the existing votes are now enough.
     pub(super) fn judge_vote(
         &self,
         level: FeatureLevel,
@@ -36,7 +36,7 @@ impl Room {
         let is_new = !before.voters.contains(by);
         let votes = before.voters.len() as u32 + u32::from(is_new);
         let needed = match present {
-            // A new leader knows nobody yet. That must not let one vote skip the song of a full room.
+            // A new leader does not know yet who is present. One vote must not skip the song of a full room because of that.
             0 => before.needed.max(votes + 1).min(votes_needed(u32::MAX)),
             2 if level >= FeatureLevel::LISTS => 2,
             _ => votes_needed(present),

@@ -1,4 +1,4 @@
-//! Rooms in snapshots.
+//! Conversion of rooms to and from snapshots.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,22 +12,23 @@ use crate::ids::{EntryId, Revision, RoomCode};
 use crate::limits;
 use crate::wire::v1 as wire;
 
-/// Every entry of a snapshot, by id: pieces name entries, and no id may stand twice.
+/// All entries of a snapshot by id, for resolving the ids in pieces and for detecting duplicates.
 type Entries = BTreeMap<EntryId, Entry>;
 
-/// How an entry of a snapshot is read.
+/// A function that decodes one entry of a snapshot.
 type Read<'a> = &'a mut dyn FnMut(&wire::Entry) -> Result<Entry, Malformed>;
 
-/// The highest revision and entry id of a snapshot. Both count up one by one, so only a forged snapshot has a higher one.
+/// The highest revision and entry id that a snapshot may have. Both increase by one at a time, so only a forged snapshot exceeds
+/// it.
 const COUNTED_MAX: u64 = u64::MAX / 2;
 
 impl Room {
-    /// For snapshots.
+    /// Returns a snapshot of the room.
     pub fn to_wire(&self) -> wire::RoomSnapshot {
         self.write(Entry::to_wire)
     }
 
-    /// The same, with each entry as `write` has it.
+    /// Like [`Self::to_wire`], but encodes each entry with `write`.
     pub(crate) fn write(&self, write: impl Fn(&Entry) -> wire::Entry) -> wire::RoomSnapshot {
         wire::RoomSnapshot {
             upcoming: self.upcoming.iter().map(|entry| write(&entry)).collect(),
@@ -38,7 +39,7 @@ impl Room {
         }
     }
 
-    /// All but the entries that are not current, and the items of the rules.
+    /// Writes a snapshot without the items of the rules, and with no entry but the current one.
     pub(super) fn write_but_entries(
         &self,
         write: impl Fn(&Entry) -> wire::Entry,
@@ -66,12 +67,12 @@ impl Room {
         }
     }
 
-    /// From a snapshot; one that can't be is refused.
+    /// Restores a room from a snapshot. An inconsistent snapshot is rejected.
     pub fn from_wire(snapshot: &wire::RoomSnapshot) -> Result<Self, Malformed> {
         Self::read(snapshot, &mut Entry::from_wire)
     }
 
-    /// The same, from entries as `read` has them.
+    /// Like [`Self::from_wire`], but decodes each entry with `read`.
     pub(crate) fn read(snapshot: &wire::RoomSnapshot, read: Read<'_>) -> Result<Self, Malformed> {
         let mut entries = Entries::new();
         let current = read_entries(&snapshot.current, &mut entries, read)?.pop();
@@ -122,7 +123,7 @@ impl Room {
         Ok(room)
     }
 
-    /// Entries that only pieces still refer to.
+    /// Returns the entries that only timeline pieces still refer to.
     pub(super) fn leaving(&self) -> impl Iterator<Item = &Entry> {
         let pieces = self.timeline.pieces().filter_map(|piece| piece.entry.as_ref());
         let mut listed = BTreeSet::new();
@@ -137,13 +138,13 @@ impl Room {
 }
 
 impl Played {
-    /// With the entry as `write` has it.
+    /// Encodes the entry with `write`, and adds the id of its next round.
     pub(super) fn write(&self, write: impl Fn(&Entry) -> wire::Entry) -> wire::Entry {
         wire::Entry { again: self.again.map_or(0, |again| again.0), ..write(&self.entry) }
     }
 }
 
-/// The id that the current song gets when it comes again: given, and to nobody else.
+/// Reads the id of the current song's next round. It must have been issued, and no entry may have it.
 fn read_round(
     snapshot: &wire::RoomSnapshot,
     entries: &Entries,
@@ -159,7 +160,7 @@ fn numbered(id: u64) -> Option<EntryId> {
     (id != 0).then_some(EntryId(id))
 }
 
-/// A number that counts up one by one, with room to go on.
+/// Checks that a counter is far enough from overflow.
 fn counted(what: &'static str, number: u64) -> Result<u64, Malformed> {
     if number <= COUNTED_MAX {
         return Ok(number);

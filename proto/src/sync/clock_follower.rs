@@ -1,18 +1,18 @@
-//! Follows the leader's clock: whose time counts, what time that is, and whom to ask next.
+//! Follows the leader's clock: chooses the time source, estimates its time, and schedules the probes.
 //!
 //! # The problem
 //!
-//! Listeners play together only if they agree on what time it is, to well below a millisecond. Jam has one clock for that,
-//! *shared time*, and the leader of the cluster tells it. Everybody else has three difficulties:
+//! Listeners play in sync only if they agree on the time to well below a millisecond. Jam has one clock for that, *shared time*,
+//! and the leader of the cluster defines it. Every other machine faces three difficulties:
 //!
-//! 1. **The network hides the truth.** A reply says what time it was when the leader sent it. How long it was on its way nobody
-//!    knows, only how long both ways took together.
-//! 2. **Crystals differ.** Two machines' clocks run apart by up to 200 parts in a million: 12 ms in a minute. So a good offset is
-//!    soon a bad one, unless the difference in rate is known as well.
-//! 3. **Leaders vanish.** The music must go on while nobody leads, and must not jump when another node does. Its clock is not
-//!    quite the old one's.
+//! 1. **Network delays are unknown.** A reply gives the time at which the leader sent it. Only the round trip can be measured,
+//!    not the delay in one direction.
+//! 2. **Crystals differ.** Two machines' clocks drift apart by up to 200 ppm, which is 12 ms in a minute. So an offset soon
+//!    becomes stale unless the drift is known as well.
+//! 3. **Leaders fail.** Playback must continue while there is no leader, and must not jump when another node takes over with a
+//!    slightly different clock.
 //!
-//! # What one exchange says
+//! # What one exchange measures
 //!
 //! ```text
 //!   our raw clock     sent ─────────────────────── back
@@ -20,28 +20,30 @@
 //!   shared time            received ───── replied
 //! ```
 //!
-//! The reply was made at some instant between `sent` and `back`. So the middle of the one span is the middle of the other, give or
-//! take half of the round trip (Cristian 1989). That bound is strict, and nothing else about a single exchange is. Queues only ever
-//! make a round trip longer, so the fastest exchange of a *burst* knows most (the clock filter of NTP, RFC 5905, section 10).
+//! The reply was made at some instant between `sent` and `back`. So the midpoints of the two intervals coincide to within half of
+//! the round trip (Cristian 1989). That bound is strict, and it is all that a single exchange guarantees. Queueing only ever
+//! lengthens a round trip, so the fastest exchange of a *burst* is the most accurate (NTP's clock filter, RFC 5905, section 10).
 //!
 //! # The algorithm
 //!
-//! 1. **Ask the leader and a spare, each over its own connection** ([`Prober`]): the leader about once a second, and more often where
-//!    round trips scatter; the spare every ten seconds, so that it can name the next leader. While nobody leads, all are
-//!    asked ten times a second whether they do.
-//! 2. **Filter each node's clock by itself** ([`ClockFilter`]): offset and drift, and a bound that holds for both. A node that
-//!    sets its map anew, or that an exchange refutes, is measured anew.
-//! 3. **Believe the leader of the highest term**, from its second burst on: the first one may have met a busy machine. Its filter as
-//!    of its last burst is the *reference*. A new clock epoch means that time was not continued; it is believed at once, but not on
-//!    the word of a single probe.
-//! 4. **Hold over when the leader is lost.** The reference stays as it was and runs on at the drift that was measured. The bound
-//!    grows by what the drift is not known to. It also bridges the time until the next leader is measured well.
-//! 5. **Publish a time that bends and never steps** ([`slew`](super::slew)). It steps only where nobody hears it, where the epoch
-//!    has changed, or in the first seconds, when one small jump beats half a minute of echo.
+//! 1. **Probe the leader and a spare node, each over its own connection** ([`Prober`]). The leader is probed about once a second,
+//!    and more often if jitter is high. The spare is probed every ten seconds, so that it can name the next leader. While there
+//!    is no leader, all nodes are asked ten times a second whether they lead.
+//! 2. **Filter each node's clock separately** ([`ClockFilter`]), which gives its offset and drift, and an error bound for both.
+//!    The filter restarts if the node resets its map, or if an exchange contradicts the estimate.
+//! 3. **Follow the leader with the highest term**, from its second burst on, because the first may have met a busy machine. Its
+//!    filter as of its last burst is the *reference*. A new clock epoch means that time is discontinuous. It is adopted at once,
+//!    but never on the basis of a single probe.
+//! 4. **Hold over when the leader is lost.** The reference stays unchanged and is extrapolated with the measured drift. The bound
+//!    grows with the uncertainty of that drift. The old reference is also used until the next leader has been measured well.
+//! 5. **Publish a time that slews instead of stepping** ([`slew`](super::slew)). It steps only when nothing is playing, when the
+//!    epoch has changed, when it is off by more than [`STEP_NS`](super::slew::STEP_NS), or in the first seconds, when one small
+//!    jump is better than half a minute of echo.
 //!
-//! A node needs less, since Raft tells it who leads: [`LeaderClock`] has its part, and `cluster/src/time` brings the node's own
-//! clock to it. A listener is told by [`ClockFollower`]. Both have no clock, no connection and no task: readings go in, decisions
-//! come out. So `client/src/listener/clock`, `cluster/src/time` and the simulation in `cluster/tests/time` run the same code.
+//! Listeners use [`ClockFollower`]. Nodes use the simpler [`LeaderClock`], since Raft tells them who leads, and
+//! `cluster/src/time` slews the node's own clock to its estimate. Neither type has a clock, a connection or a task: readings go
+//! in, and decisions come out. So `client/src/listener/clock`, `cluster/src/time` and the simulation in `cluster/tests/time` run
+//! the same code.
 //!
 //! ```
 //! use jam_proto::sync::clock_follower::{ClockFollower, LinkId, Prober};
@@ -51,7 +53,7 @@
 //!
 //! let (mut follower, link) = (ClockFollower::default(), LinkId(0));
 //! let mut prober = Prober::new(link);
-//! // A burst: how many probes it takes is the prober's business.
+//! // Run one burst. The prober decides how many probes it has.
 //! prober.begin(follower.policy(), 1_000);
 //! let burst = loop {
 //!     // Send a probe; by our raw clock, in ns, it left at 1,000 and its reply came at 201,000.
@@ -73,7 +75,7 @@
 //! - F. Cristian, "Probabilistic clock synchronization", Distributed Computing 3, 1989: what a round trip bounds.
 //! - D. Mills et al., RFC 5905, 2010: bursts, the clock filter, and slewing rather than stepping.
 //! - S. Moon, P. Skelly, D. Towsley, "Estimation and removal of clock skew from network delay measurements", INFOCOM 1999: the
-//!   envelopes that [`ClockFilter`] draws where round trips scatter.
+//!   envelopes that [`ClockFilter`] fits when jitter is high.
 
 mod bridge;
 mod burst;
@@ -97,43 +99,43 @@ pub use burst::Burst;
 pub use leader_clock::{LeaderBurst, LeaderClock};
 pub use prober::{Prober, Train};
 
-/// A clock that says of itself that it may be off by more is not worth being warm for.
+/// A follower's clock is not measured in advance if it reports a larger error bound than this.
 const WARM_BOUND_NS_MAX: i64 = 5_000_000;
-/// A new leader's clock counts from its second burst on: the first one may have met a busy machine.
+/// A new leader's clock is used from its second burst on, because the first may have met a busy machine.
 const BURSTS_BEFORE_TRUST: u32 = 2;
 
-/// A listener's connection to one node, by a number that the listener gave it.
+/// Identifies a listener's connection to one node. The listener chooses the number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LinkId(pub usize);
 
-/// Whose time it is: a node that led in a term, and the clock epoch that it told. The default is nobody's.
+/// A source of shared time: a node, the term in which it led, and its clock epoch. The default value means no source.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TimeSource {
     /// The node.
     pub node: u64,
     /// The term in which it led.
     pub term: u64,
-    /// The clock epoch. While it stays the same, each leader goes on with the time of the one before.
+    /// The clock epoch. Within one epoch, each leader continues the time of the previous one.
     pub epoch: u64,
 }
 
-/// What all links are to do. They begin a burst at once when it changes.
+/// The probing policy for all links. They start a burst at once when it changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ProbePolicy {
-    /// The node behind this link leads; `None`: find out who does.
+    /// The link to the leader, or `None` while the leader has to be found.
     pub leader: Option<LinkId>,
-    /// The leader's round trips scatter, and more of them would tell more.
+    /// Whether the round trips to the leader have so much jitter that more probes would help.
     pub eager: bool,
-    /// The leader has answered, but its time is not known well enough to play by: the music waits.
+    /// Whether playback is waiting because the leader has replied, but its time is not yet known well enough.
     pub urgent: bool,
 }
 
-/// Something that changed about who leads.
+/// A change in the leadership, as the listener sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaderChange {
-    /// The leader's clock answers.
+    /// A leader has started to reply to probes.
     Answers(TimeSource),
-    /// This node led and does not answer any more, or does not lead any more.
+    /// This node was the leader, and has stopped replying or no longer leads.
     Lost(u64),
     /// The time of another leader is used from now on.
     HandedOver {
@@ -141,9 +143,9 @@ pub enum LeaderChange {
         from: u64,
         /// Who leads now.
         to: u64,
-        /// From the last answer of the one to the first one of the other, ns.
+        /// The time from the old leader's last reply to the new leader's first reply, ns.
         silent_ns: i64,
-        /// By how much shared time moved; `None`: it began a new epoch.
+        /// How far shared time moved, or `None` if a new epoch began.
         moved: Option<Moved>,
     },
 }
@@ -151,49 +153,49 @@ pub enum LeaderChange {
 /// A change of shared time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moved {
-    /// By how much it is ahead of what it was held over to, ns.
+    /// How far the new time is ahead of the extrapolated old time, ns.
     pub phase_ns: i64,
-    /// How well that is known, ns.
+    /// The error bound of `phase_ns`, ns.
     pub bound_ns: i64,
 }
 
-/// The time to play by.
+/// The published time, by which playback is scheduled.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Published {
-    /// From the raw clock to shared time. In one epoch it never steps while something sounds.
+    /// The map from the raw clock to shared time. Within one epoch, it slews instead of stepping during playback.
     pub map: SharedMap,
-    /// How far it may be from the time of `source`, ns.
+    /// The bound on the map's error relative to the time of `source`, ns.
     pub bound_ns: i64,
-    /// Whose time it is. For a moment that is not yet who leads.
+    /// The source of the time. After a leader change, this is briefly still the old leader.
     pub source: TimeSource,
-    /// When an exchange with a leader was made last: the raw clock, ns.
+    /// The raw clock at the last exchange with a leader, ns.
     pub heard_raw_ns: i64,
-    /// One standard deviation, by the filter's own account, ns.
+    /// One standard deviation of the offset according to the filter, ns.
     pub sigma_ns: i64,
-    /// The smallest round trip to the leader lately, ns.
+    /// The smallest recent round trip to the leader, ns.
     pub rtt_ns: i64,
-    /// What is still to be let in of the last correction, ns.
+    /// The part of the last correction that remains to be slewed, ns.
     pub left_ns: i64,
 }
 
-/// Who leads, as far as is known.
+/// The last known leader.
 #[derive(Clone, Copy, Debug)]
 struct Leader {
     source: TimeSource,
     link: LinkId,
-    /// Since it leads.
+    /// The number of bursts since it became the leader.
     bursts: u32,
     answers: bool,
 }
 
-/// The leader's filter as of its last burst. It stays when the leader is lost, whatever that node's clock says later.
+/// The leader's filter as of its last burst. It is kept when the leader is lost, whatever that node's clock reports later.
 #[derive(Clone, Debug)]
 struct Reference {
     source: TimeSource,
     filter: ClockFilter,
 }
 
-/// A listener's knowledge of shared time. The module's page explains it.
+/// A listener's estimate of shared time. The module documentation explains the algorithm.
 #[derive(Clone, Debug, Default)]
 pub struct ClockFollower {
     nodes: BTreeMap<u64, MeasuredClock>,
@@ -202,13 +204,13 @@ pub struct ClockFollower {
     reference: Option<Reference>,
     bridge: Option<Bridge>,
     heard_raw_ns: i64,
-    /// From the leader before, until the time of the next one is used.
+    /// The pending handover from the previous leader, until the next leader's time is used.
     handover: Option<Handover>,
     publisher: Publisher,
 }
 
 impl ClockFollower {
-    /// What all links are to do now.
+    /// Returns the current probing policy for all links.
     pub fn policy(&self) -> ProbePolicy {
         ProbePolicy {
             leader: self.leader.filter(|leader| leader.answers).map(|leader| leader.link),
@@ -217,7 +219,7 @@ impl ClockFollower {
         }
     }
 
-    /// Takes a burst that was complete at a raw reading, over one of the links. Callers leave out nodes of other clusters.
+    /// Adds a burst that completed on `link` at `raw_now_ns`. Callers must filter out nodes of other clusters.
     pub fn observe(&mut self, link: LinkId, burst: &Burst, raw_now_ns: i64) -> Vec<LeaderChange> {
         let last = &burst.last;
         let source = burst.source();
@@ -233,18 +235,18 @@ impl ClockFollower {
             return changes;
         }
         let known = self.leader.map(|leader| leader.source);
-        // It has stepped down, or a later term has begun.
+        // The known leader has stepped down, or a later term has begun.
         let is_over = known.is_some_and(|known| known.node == last.node || last.term > known.term);
         if is_over { self.lose_leader().into_iter().collect() } else { Vec::new() }
     }
 
-    /// The node behind a link does not answer.
+    /// Reports that the node behind a link does not reply.
     pub fn miss(&mut self, link: LinkId) -> Option<LeaderChange> {
         let led = self.leader.is_some_and(|leader| leader.link == link);
         if led { self.lose_leader() } else { None }
     }
 
-    /// The machine slept. The raw clock stood still meanwhile, so all that was known is worth nothing.
+    /// Discards all measurements after the machine has slept. They are invalid, because the raw clock stops during sleep.
     pub fn forget(&mut self) {
         self.nodes.clear();
         self.reference = None;
@@ -255,19 +257,19 @@ impl ClockFollower {
         }
     }
 
-    /// Whether the leader answers.
+    /// Whether the leader is replying.
     pub fn hears_leader(&self) -> bool {
         self.leader.is_some_and(|leader| leader.answers)
     }
 
-    /// What is known now of whose time.
+    /// Returns the current time source and the estimate of its time.
     pub fn estimate(&self, raw_now_ns: i64) -> Option<(TimeSource, Estimate)> {
         let reference = self.reference.as_ref()?;
         Some((reference.source, reference.filter.estimate(raw_now_ns)?))
     }
 
-    /// Moves on the time to play by; `None`: it is not known well enough yet. To be called a few times a second. While something is
-    /// `sounding`, time does not step.
+    /// Updates and returns the published time, or returns `None` if the time is not yet known well enough. Call this a few times
+    /// a second. While audio is playing (`sounding`), the time slews instead of stepping.
     pub fn publish(&mut self, raw_now_ns: i64, sounding: bool) -> Option<Published> {
         let (source, estimate) = self.estimate(raw_now_ns)?;
         let bridged =
@@ -290,7 +292,7 @@ impl ClockFollower {
         })
     }
 
-    /// This node leads, and was measured by so many probes just now.
+    /// Records that `source` leads, and has just been measured with this many probes.
     fn follow(
         &mut self,
         link: LinkId,
@@ -310,7 +312,7 @@ impl ClockFollower {
         });
         let bursts = went_on.map_or(0, |before| before.bursts) + 1;
         let same = before.filter(|before| before.answers && before.source == source);
-        // A node may be known by two addresses. One of them is asked as the leader's, until that one fails.
+        // A node may be reachable at two addresses. Keep one of them as the leader's link until it fails.
         let link = same.map_or(link, |before| before.link);
         self.leader = Some(Leader { source, link, bursts, answers: true });
         if same.is_none() {
@@ -318,7 +320,7 @@ impl ClockFollower {
         }
         let known = self.reference.as_ref();
         let has_other_epoch = known.is_none_or(|known| known.source.epoch != source.epoch);
-        // A new epoch begins with a step: not on the word of a single probe, which may have been held up.
+        // A new epoch causes a step, so do not rely on a single probe, which may have been delayed.
         let begins_epoch = has_other_epoch && probes > 1;
         if bursts >= BURSTS_BEFORE_TRUST || known.is_none() || begins_epoch {
             changes.extend(self.refer_to(source, has_other_epoch, raw_now_ns));
@@ -326,7 +328,7 @@ impl ClockFollower {
         changes
     }
 
-    /// The time of this leader is used from now on.
+    /// Makes this leader's clock the reference.
     fn refer_to(
         &mut self,
         source: TimeSource,

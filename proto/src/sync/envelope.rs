@@ -1,11 +1,11 @@
-//! Offset and drift from the quickest ways there and back, each by itself.
+//! Estimates offset and drift from the minimum delay in each direction separately.
 //!
-//! On a path whose delays scatter by milliseconds the fastest of a few round trips is still off by much: both of its ways have to
-//! be quick at once. But no way is quicker than the path: seen from here, each receipt lies above the line of the other clock by the
-//! delay there, and each reply below it by the delay back. The line that both envelopes touch, with one slope, is known ever better
-//! by the number of exchanges, not by its root (Moon, Skelly and Towsley, "Estimation and Removal of Clock Skew from Network Delay
-//! Measurements", INFOCOM 1999, for one way). What it can't tell is by how much the quickest way there is longer than the quickest
-//! way back.
+//! On a path with milliseconds of jitter, even the fastest of a few round trips has a large error, because both directions must
+//! be fast at once. But no packet is faster than the path's minimum delay, its *floor*. Plotted against our clock, each receipt
+//! lies above the other clock's line by the outbound delay, and each reply lies below it by the return delay. Two parallel lines,
+//! the *envelopes*, are fitted below the receipts and above the replies. Their error falls with the number of exchanges rather
+//! than with its square root (Moon, Skelly and Towsley, "Estimation and Removal of Clock Skew from Network Delay Measurements",
+//! INFOCOM 1999, for one direction). The method cannot detect a difference between the floors of the two directions.
 
 mod floors;
 #[cfg(test)]
@@ -18,46 +18,49 @@ use super::filter::Probe;
 use super::map::SharedMap;
 use crate::time::Flicks;
 
-/// How long exchanges count, and how many at most.
+/// The maximum age and number of the exchanges that are kept.
 const WINDOW_NS: i64 = 90_000_000_000;
 const POINTS_MAX: usize = 4096;
-/// The line is found anew when one in so many exchanges is new: fewer hardly move it, and finding it looks at all.
+/// The line is refitted when one in this many exchanges is new. Fewer would hardly move it, and a fit visits every exchange.
 const NEW_ONE_IN: usize = 32;
-/// Before so many, and so long, there is no line.
+/// A fit needs at least this many exchanges, over at least this time span.
 const POINTS_MIN: usize = 16;
 const SPAN_NS_MIN: i64 = 500_000_000;
-/// Two crystals run apart by no more than this: ns/s.
+/// The largest drift between two crystals, ns/s.
 const SLOPE_MAX: f64 = 200_000.0;
-/// Most are much closer to each other. A slope that is steeper by this much is taken for e times less likely: ns/s.
+/// The scale of the prior on the slope, ns/s. Most crystals are much closer than the maximum, and a slope that is steeper by this
+/// much is considered e times less likely.
 const SLOPE_USUAL: f64 = 25_000.0;
-/// Slopes that are weighed against each other. They reach as far as the envelopes come closer by so many times what the floors are known to.
+/// The number of steps in the range of slopes that is averaged. The range ends where the separation of the envelopes has shrunk
+/// by `WEIGHED_SLACK` times the uncertainty of the floors.
 const SLOPES_WEIGHED: u32 = 64;
 const WEIGHED_SLACK: f64 = 8.0;
-/// Golden sections of the range of slopes: down to a hundredth of a ns/s.
+/// The iterations of the golden-section search, which narrow the slope to a hundredth of a ns/s.
 const SECTIONS: u32 = 36;
-/// From so many of the lowest points it is taken how densely they lie there.
+/// The density of points near a floor is estimated from this many of the lowest points.
 const LOWEST: usize = 8;
-/// Stamps are no better than this: ns.
+/// The best accuracy that timestamps are assumed to have, ns.
 const STAMP_NS: f64 = 2_000.0;
-/// How fast a crystal wanders with temperature: as the filter has it.
+/// How fast a crystal wanders with temperature. The Kalman filter uses the same value.
 const WALK_NS_PER_S: f64 = 10.0;
-/// Delays that seldom come near their floor look denser there than they are.
+/// A safety factor on the uncertainty of the floors. Delays that are rarely near their floor look denser there than they are.
 const CAUTION: f64 = 2.0;
-/// Slopes are as good as the best one if their envelopes come closer by no more than so many times what the floors are known to.
+/// A slope is as good as the best one if the separation of its envelopes is smaller by at most this many times the uncertainty of
+/// the floors.
 const SLACK: f64 = 2.0;
 const HALVINGS: u32 = 20;
 
-/// Exchanges with one clock that runs at one rate.
+/// The recent exchanges with one clock that runs at a constant rate.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Envelope {
     points: VecDeque<Point>,
     base: Option<SharedMap>,
     fit: Option<Fit>,
-    /// Exchanges since then.
+    /// The number of exchanges since the last fit.
     new: usize,
 }
 
-/// One exchange, as seconds and nanoseconds from the base line.
+/// One exchange. Each direction has a time in seconds since the base, and an offset in nanoseconds from the base line.
 #[derive(Clone, Copy, Debug)]
 struct Point {
     raw_ns: i64,
@@ -67,16 +70,16 @@ struct Point {
     back_ns: f64,
 }
 
-/// What the envelopes say.
+/// The result of fitting the envelopes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Fit {
     /// The line, anchored at the last exchange.
     pub map: SharedMap,
     /// One standard deviation of the offset there, ns.
     pub sigma_ns: f64,
-    /// One of the drift, ns/s.
+    /// One standard deviation of the drift, ns/s.
     pub drift_sigma: f64,
-    /// How far the envelopes lie apart: the quickest round trip, ns.
+    /// The separation of the envelopes, which is the minimum round trip, ns.
     pub floor_ns: f64,
 }
 
@@ -90,17 +93,17 @@ impl Fit {
 }
 
 impl Envelope {
-    /// The other clock may run at another rate from now on.
+    /// Discards all exchanges, for when the other clock's rate may have changed.
     pub fn clear(&mut self) {
         *self = Self::default();
     }
 
-    /// What the envelopes said last.
+    /// Returns the latest fit.
     pub fn fit(&self) -> Option<&Fit> {
         self.fit.as_ref()
     }
 
-    /// Takes exchanges, in order.
+    /// Adds exchanges, which must be in order.
     pub fn observe(&mut self, probes: &[Probe]) {
         let Some(last) = probes.last() else { return };
         let first = SharedMap { raw_ns: last.sent_ns, shared: last.received, drift: 0.0 };
@@ -120,7 +123,7 @@ impl Envelope {
         self.points.drain(..surplus.max(old));
     }
 
-    /// Finds the line anew, if enough is new.
+    /// Refits the line if enough exchanges are new.
     pub fn draw(&mut self) {
         if self.new >= self.points.len() / NEW_ONE_IN {
             (self.fit, self.new) = (self.line(), 0);
@@ -148,10 +151,10 @@ impl Envelope {
         let ((out, back), gap) = self.settled(hulls.levels(slope), slope);
         let (out_floor, back_floor) = floors.levels(slope);
         let level_ns = (out_floor + back_floor) / 2.0;
-        // The truth lies between the envelopes, so the bound must reach from this line to both.
+        // The true offset lies between the envelopes, so the bound must reach from this line to both.
         let gap = gap.hypot(level_ns - (out + back) / 2.0);
         let span_s = span_ns as f64 * 1e-9;
-        // What is usual may choose the slope, but only the exchanges say how well it is known.
+        // The prior may influence the slope, but its uncertainty comes from the data alone.
         let drift_sigma = ((most - least) / 2.0).hypot(slope - (least + most) / 2.0);
         let walk = WALK_NS_PER_S * (span_s.powi(3) / 12.0).sqrt();
         let at_s = (last.raw_ns - base.raw_ns) as f64 * 1e-9;
@@ -168,8 +171,8 @@ impl Envelope {
         })
     }
 
-    /// Where the floors of both ways probably lie for a slope whose envelopes lie at these levels, and how well that is known: ns.
-    /// The lowest point lies above its floor by about as much as the next one lies above it.
+    /// Estimates the floors of both directions and their uncertainty, ns, from the levels of the envelopes at this slope. The
+    /// lowest point lies above its floor by about the spacing between the lowest points.
     fn settled(&self, (out, back): (f64, f64), slope: f64) -> ((f64, f64), f64) {
         let out_gap =
             spacing(self.points.iter().map(|point| point.out_ns - slope * point.out_s - out));
@@ -179,8 +182,8 @@ impl Envelope {
     }
 }
 
-/// The points that a straight envelope can touch, of thousands a dozen: below the receipts, and above the replies. Each is seconds
-/// and nanoseconds from the base line.
+/// The convex hulls below the receipts and above the replies. A straight envelope can only touch these points, which are about a
+/// dozen out of thousands. Each point is seconds since the base and nanoseconds from the base line.
 struct Hulls {
     out: Vec<(f64, f64)>,
     back: Vec<(f64, f64)>,
@@ -195,13 +198,13 @@ impl Hulls {
         Self { out: lower_hull(out.collect()), back }
     }
 
-    /// How far the envelopes of a slope lie apart: a concave function. The closer they come to their points, the further.
+    /// The separation of the envelopes at a slope. It is a concave function, and is larger the better the slope fits the points.
     fn apart(&self, slope: f64) -> f64 {
         let (out, back) = self.levels(slope);
         out - back
     }
 
-    /// The slope at which they lie furthest apart.
+    /// Finds the slope that maximizes the separation, by golden-section search.
     fn furthest_apart(&self) -> f64 {
         let golden = (5.0f64.sqrt() - 1.0) / 2.0;
         let mut low = -SLOPE_MAX;
@@ -224,7 +227,7 @@ impl Hulls {
         (low + high) / 2.0
     }
 
-    /// From which to which slope the envelopes lie nearly as far apart as at the best one.
+    /// Finds the range of slopes whose separation is within `less_by` of that at the best slope, by bisection.
     fn as_good_as(&self, best: f64, less_by: f64) -> (f64, f64) {
         let enough = self.apart(best) - less_by;
         let edge = |mut good: f64, mut bad: f64| {
@@ -241,7 +244,7 @@ impl Hulls {
         (edge(best, -SLOPE_MAX), edge(best, SLOPE_MAX))
     }
 
-    /// Where the envelopes of that slope lie at the base: below all receipts, and above all replies.
+    /// Returns the intercepts of the envelopes with this slope: one below all receipts, and one above all replies.
     fn levels(&self, slope: f64) -> (f64, f64) {
         let at_base = |(secs, ns): &(f64, f64)| ns - slope * secs;
         let out = self.out.iter().map(at_base).fold(f64::INFINITY, f64::min);
@@ -250,8 +253,8 @@ impl Hulls {
     }
 }
 
-/// The mean of the slopes in a range, each weighed by how likely it is (the posterior mean). Where points lie `gap` apart, a slope that
-/// leaves a strip of that width empty is e times less likely. In the first seconds all slopes fit, and the usual ones count most.
+/// Returns the posterior mean of the slope over a range. If points lie `gap` apart, a slope that leaves an empty strip of that
+/// width is e times less likely. In the first seconds all slopes fit, so the prior dominates.
 fn likely_slope(floors: &Floors, (least, most): (f64, f64), gap: f64) -> f64 {
     let step = (most - least) / f64::from(SLOPES_WEIGHED);
     let weighed = |number| {
@@ -287,7 +290,7 @@ fn lower_hull(mut points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     hull
 }
 
-/// How far the lowest of these lie apart from each other.
+/// Returns the mean spacing of the lowest of these heights above an envelope.
 fn spacing(above: impl Iterator<Item = f64>) -> f64 {
     let mut above: Vec<f64> = above.collect();
     let place = LOWEST.min(above.len() - 1);

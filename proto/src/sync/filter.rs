@@ -1,12 +1,14 @@
-//! From clock probes to an estimate of another machine's shared time.
+//! Estimates another machine's shared time from clock probes.
 //!
-//! Each burst of probes gives one measurement, its fastest exchange: queueing only ever adds to a
-//! round trip, so the fastest one was disturbed least. A two-state Kalman filter (offset and drift)
-//! weighs it by how much longer it took than the fastest exchange known. What no filter can see is a
-//! path that is always slower one way than the other. Half of each round trip bounds that; the filter is linear, so what
-//! that makes of the estimate at worst is found by filtering the half round trips like the offsets. It is reported apart.
+//! Each burst of probes gives one measurement, its fastest exchange. Queueing only ever lengthens a round trip, so the fastest
+//! one was disturbed least. A two-state Kalman filter (offset and drift) weights the measurement by how much longer it took than
+//! the fastest known exchange.
 //!
-//! Where round trips scatter so much that this knows little, the quickest ways there and back know more ([`Envelope`]).
+//! No filter can detect a path that is always slower in one direction. Half of each round trip bounds this asymmetry. The filter
+//! is linear, so the worst-case effect on the estimate is found by filtering the half round trips like the offsets. It is
+//! reported separately, as the *skew*.
+//!
+//! On a path with high jitter, the minimum delays in each direction give a better estimate ([`Envelope`]).
 
 use std::collections::VecDeque;
 
@@ -18,31 +20,30 @@ use crate::wire::v1::TimeReply;
 
 /// Timer and scheduling noise of one exchange on a quiet machine, ns.
 const NOISE_FLOOR_NS: f64 = 4_000.0;
-/// How much of a round trip's excess over the minimum may have been on one way only.
+/// The share of a round trip's excess over the minimum that may have occurred in one direction only.
 const EXCESS_SHARE: f64 = 0.5;
-/// The same for the gap between the minimum and the fastest tenth: where that is wide, the minimum
-/// itself is luck, and the path's true minimum may lie well below it.
+/// The corresponding share of the gap between the minimum and the 10th percentile. If that gap is wide, the observed minimum was
+/// a lucky sample, and the path's true minimum may be well below it.
 const SPREAD_SHARE: f64 = 0.25;
-/// Until so many probes were seen, a share of the whole round trip counts as noise too.
+/// Until this many probes have been seen, a share of the whole round trip also counts as noise.
 const WARM_PROBES: f64 = 64.0;
-/// Crystals are within ±100 ppm, so two of them run apart by up to 200 ppm. Three of these are as much: on a path
-/// so noisy that the drift is learned in minutes, this is most of what the bound is made of. ns/s.
+/// The prior standard deviation of the drift, ns/s. Crystals are within ±100 ppm, so two of them differ by up to 200 ppm, which
+/// three sigmas cover. On a path so noisy that learning the drift takes minutes, this term dominates the error bound.
 const DRIFT_PRIOR_NS_PER_S: f64 = 70_000.0;
 /// How fast a crystal wanders with temperature: 1e-8 per root second, as ns/s.
 const DRIFT_WALK_NS_PER_S: f64 = 10.0;
-/// A measurement farther out than this many standard deviations is trusted less, not thrown away.
+/// A measurement that deviates by more than this many standard deviations is given less weight, but is not discarded.
 const OUTLIER_SIGMAS: f64 = 3.0;
-/// So many wild measurements in a row mean that the other clock really moved.
+/// This many consecutive outliers mean that the other clock has really stepped.
 const WILD_MAX: u32 = 5;
-/// From this standard deviation on the envelopes are asked, ns.
+/// The envelope fit is considered when the filter's standard deviation exceeds this, ns.
 const ENVELOPE_FROM_NS: i64 = 15_000;
-/// As far as both may be apart from each other, in standard deviations of the filter.
+/// The most by which the envelope fit and the filter may disagree, in standard deviations of the filter.
 const APART_SIGMAS: i64 = 3;
-/// Round trips that the minimum is taken over: two minutes at the slowest cadence.
+/// The number of round trips over which the minimum is taken: two minutes at the slowest cadence.
 const RTT_WINDOW: usize = 512;
 
-/// One exchange with a node: sent and came back by our raw clock, received and answered by its
-/// shared time.
+/// One exchange with a node. Sending and return are timed by our raw clock, and receipt and reply by the node's shared time.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Probe {
     /// Our raw clock just before sending, ns.
@@ -56,7 +57,7 @@ pub struct Probe {
 }
 
 impl Probe {
-    /// An exchange as the node answered it. Refused if the node tells instants that can't be.
+    /// Builds a probe from the node's reply. Fails if the reply has out-of-range timestamps.
     pub fn answered(sent_ns: i64, reply: &TimeReply, back_ns: i64) -> Result<Self, Malformed> {
         Ok(Self {
             sent_ns,
@@ -66,8 +67,8 @@ impl Probe {
         })
     }
 
-    /// The time on the way, both ways, ns. Never negative: a node that claims to have held the
-    /// probe for longer than it was gone gains nothing by it.
+    /// The round-trip time without the node's processing time, ns. It is never negative, so a node gains nothing by claiming to
+    /// have held the probe for longer than the exchange took.
     pub fn rtt_ns(&self) -> i64 {
         (self.back_ns - self.sent_ns - self.replied.since(self.received).as_nanos()).max(0)
     }
@@ -77,43 +78,42 @@ impl Probe {
         self.sent_ns + (self.back_ns - self.sent_ns) / 2
     }
 
-    /// The node's shared time in the middle of the exchange; off by half of the round trip at most.
+    /// The node's shared time in the middle of the exchange. Its error is at most half of the round trip.
     pub fn shared_middle(&self) -> SharedTime {
         self.received + Flicks(self.replied.since(self.received).0 / 2)
     }
 }
 
-/// What is known of shared time.
+/// An estimate of shared time, with its uncertainty.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Estimate {
-    /// From our raw clock to shared time, anchored at the instant that was asked for.
+    /// The map from our raw clock to shared time, anchored at the requested instant.
     pub map: SharedMap,
-    /// One standard deviation of the offset, by the filter's own account, ns.
+    /// One standard deviation of the offset according to the filter, ns.
     pub sigma_ns: i64,
     /// One standard deviation of the drift, parts in 10^9.
     pub drift_sigma_ppb: i64,
-    /// The smallest round trip seen lately, ns.
+    /// The smallest recent round trip, ns.
     pub rtt_min_ns: i64,
-    /// How far off the offset would be if each exchange that it was made from had been slow one way only, ns.
+    /// The error of the offset if the whole delay of every exchange had been in one direction, ns.
     pub skew_ns: i64,
-    /// The same of the drift, parts in 10^9.
+    /// The corresponding error of the drift, parts in 10^9.
     pub drift_skew_ppb: i64,
 }
 
 impl Estimate {
-    /// The honest bound on the offset's error: what noise explains and what asymmetry could
-    /// hide, ns.
+    /// The bound on the offset's error, ns. It covers both noise and undetectable path asymmetry.
     pub fn bound_ns(&self) -> i64 {
         3 * self.sigma_ns + self.skew_ns.max(self.rtt_min_ns / 2)
     }
 
-    /// The same of the drift, parts in 10^9.
+    /// The bound on the drift's error, parts in 10^9.
     pub fn drift_bound_ppb(&self) -> i64 {
         3 * self.drift_sigma_ppb + self.drift_skew_ppb
     }
 }
 
-/// Offset and drift of one node's shared time against our raw clock.
+/// Estimates the offset and drift of one node's shared time relative to our raw clock.
 #[derive(Clone, Debug, Default)]
 pub struct ClockFilter {
     state: Option<State>,
@@ -122,13 +122,13 @@ pub struct ClockFilter {
 }
 
 impl ClockFilter {
-    /// One that also looks at the quickest ways there and back where round trips scatter. Only for a clock that runs at one rate, but
-    /// for what [`ClockFilter::loosen`] is told.
+    /// Creates a filter that also fits delay envelopes when jitter is high. The other clock must run at a constant rate, except
+    /// for changes that are reported through [`ClockFilter::loosen`].
     pub fn with_envelopes() -> Self {
         Self { envelope: Some(Envelope::default()), ..Self::default() }
     }
 
-    /// Takes one burst of probes (or a single one): its minimum-RTT probe is what counts, unless round trips scatter.
+    /// Adds one burst of probes, or a single probe. Only the probe with the smallest round trip counts, unless jitter is high.
     pub fn observe(&mut self, burst: &[Probe]) {
         let Some(best) = burst.iter().min_by_key(|probe| probe.rtt_ns()) else {
             return;
@@ -153,14 +153,14 @@ impl ClockFilter {
         }
     }
 
-    /// Whether round trips scatter so much that more of them would help.
+    /// Whether jitter is so high that more probes would help.
     pub fn scatters(&self) -> bool {
         let sigma = self.state.as_ref().map(|state| state.covariance.offset.sqrt());
         sigma.is_some_and(|sigma| sigma > ENVELOPE_FROM_NS as f64)
     }
 
-    /// The other clock may have run at another rate since the last measurement, by up to this much, in parts in 10^9, and
-    /// may do so from now on: what is known of the offset stays, and the drift is learned anew.
+    /// Reports that the other clock's rate may have changed by up to `drift_ppb` parts in 10^9 since the last measurement, and
+    /// may stay changed. The offset estimate is kept, and the drift is learned again.
     pub fn loosen(&mut self, drift_ppb: i64) {
         if let Some(state) = &mut self.state {
             state.turned_ns_per_s = state.turned_ns_per_s.max(drift_ppb as f64);
@@ -170,7 +170,7 @@ impl ClockFilter {
         }
     }
 
-    /// What is known, `None` before the first burst.
+    /// Returns the estimate at a raw reading, or `None` before the first burst.
     pub fn estimate(&self, raw_now_ns: i64) -> Option<Estimate> {
         let state = self.state.as_ref()?;
         let age_secs = (raw_now_ns - state.map.raw_ns).max(0) as f64 * 1e-9;
@@ -189,7 +189,8 @@ impl ClockFilter {
         };
         let sigma_ns = fit.sigma_at(raw_now_ns).ceil() as i64;
         let apart_ns = fit.map.at(raw_now_ns).since(known.map.at(raw_now_ns)).as_nanos().abs();
-        // If they contradict each other, the other clock's rate has changed: then what is newer counts for more.
+        // If the two disagree, the other clock's rate has changed, and the filter is better because it favours recent
+        // measurements.
         if sigma_ns >= known.sigma_ns || apart_ns > APART_SIGMAS * known.sigma_ns {
             return Some(known);
         }
@@ -199,13 +200,13 @@ impl ClockFilter {
             sigma_ns,
             drift_sigma_ppb: fit.drift_sigma.ceil() as i64,
             rtt_min_ns: floor_ns.max(known.rtt_min_ns),
-            // Whatever the ways there and back took, it lies between the envelopes.
+            // However the delay is split between the directions, the true offset lies between the envelopes.
             skew_ns: floor_ns / 2,
             drift_skew_ppb: known.drift_skew_ppb,
         })
     }
 
-    /// How far off the offset from an exchange with this round trip may be: one standard deviation.
+    /// Returns one standard deviation of the offset measured by an exchange with this round trip.
     fn sigma_ns(&self, rtt_ns: i64) -> f64 {
         let mut sorted: Vec<i64> = self.rtts_ns.iter().copied().collect();
         sorted.sort_unstable();
@@ -224,7 +225,7 @@ struct State {
     map: SharedMap,
     covariance: Covariance,
     skew: Skew,
-    /// By how much the other clock's rate may be another one since the last measurement.
+    /// How much the other clock's rate may have changed since the last measurement.
     turned_ns_per_s: f64,
     wild: u32,
 }
@@ -237,7 +238,7 @@ impl State {
                 shared: probe.shared_middle(),
                 drift: 0.0,
             },
-            // Nothing is known of the minimum yet: the probe may have waited on one way only.
+            // The minimum round trip is not known yet, and the probe may have been delayed in one direction only.
             covariance: Covariance::start(NOISE_FLOOR_NS + probe.rtt_ns() as f64 / 4.0),
             skew: Skew { offset: probe.rtt_ns() as f64 / 2.0, drift: 0.0 },
             turned_ns_per_s: 0.0,
@@ -245,19 +246,19 @@ impl State {
         }
     }
 
-    /// After `secs` without a measurement.
+    /// Returns the prediction after `secs` without a measurement.
     fn covariance_after(&self, secs: f64) -> Covariance {
         let known = self.covariance.after(secs);
         if self.turned_ns_per_s == 0.0 {
             return known;
         }
-        // A clock that is slewed runs as fast as it may all the time, which is no chance: what it did adds to what the
-        // samples were off by. Twice both variances cover the sum. How far it came says nothing of its rate from now on.
+        // A slewing clock may run at its maximum rate all the time, so its error is systematic and adds linearly to that of the
+        // samples. Doubling both variances covers the sum. The offset that it has gained says nothing about its future rate.
         let sigma = self.turned_ns_per_s / 3.0;
         Covariance {
             offset: 2.0 * (known.offset + (secs * sigma).powi(2)),
             cross: 0.0,
-            // However often it turns, its rate is never less known than at the beginning.
+            // However often the rate changes, its uncertainty stays bounded by the prior.
             drift: 2.0 * (known.drift.min(DRIFT_PRIOR_NS_PER_S.powi(2)) + sigma * sigma),
         }
     }
@@ -273,7 +274,7 @@ impl State {
         let mut noise = sigma_ns.powi(2);
         let expected = predicted.offset + noise;
         if innovation_ns.powi(2) > OUTLIER_SIGMAS.powi(2) * expected {
-            // As if it had been just as noisy as it is far out.
+            // Inflate the measurement noise until the innovation is just at the outlier threshold.
             noise += innovation_ns.powi(2) / OUTLIER_SIGMAS.powi(2) - expected;
             self.wild += 1;
         } else {
@@ -301,7 +302,7 @@ impl State {
     }
 }
 
-/// The error of offset (ns) and drift (ns/s) if each exchange was slow one way only, and always the same way.
+/// The error of the offset (ns) and drift (ns/s) if the whole delay of every exchange was in the same direction.
 #[derive(Clone, Copy, Debug)]
 struct Skew {
     offset: f64,
@@ -309,13 +310,13 @@ struct Skew {
 }
 
 impl Skew {
-    /// After `secs` without a measurement.
+    /// Returns the prediction after `secs` without a measurement.
     fn after(self, secs: f64) -> Self {
         Self { offset: self.offset + secs * self.drift, ..self }
     }
 }
 
-/// Of offset (ns) and drift (ns/s); symmetric.
+/// The symmetric covariance matrix of the offset (ns) and drift (ns/s).
 #[derive(Clone, Copy, Debug)]
 struct Covariance {
     offset: f64,
@@ -328,7 +329,7 @@ impl Covariance {
         Self { offset: offset_sigma_ns.powi(2), cross: 0.0, drift: DRIFT_PRIOR_NS_PER_S.powi(2) }
     }
 
-    /// After `secs` without a measurement.
+    /// Returns the prediction after `secs` without a measurement.
     fn after(self, secs: f64) -> Self {
         let walk = DRIFT_WALK_NS_PER_S.powi(2);
         let drifted = 2.0 * secs * self.cross + secs * secs * self.drift;

@@ -1,20 +1,20 @@
-//! How far ahead a new clock epoch may begin, and how much of that counts.
+//! Limits on how far ahead a new clock epoch may begin, and on how much of that jump counts towards expiry.
 //!
-//! A leader that can't continue its clock begins a new epoch at the time that it believes it is. A number that went
-//! wrong on a disk must not carry the whole cluster into the future: stamps never fall, so it could never come back.
-//! Both the leader and `apply` use the rules of this file, so that the leader's clock agrees with what was applied.
+//! A leader that cannot continue its clock begins a new epoch at its best estimate of the time. A value that was corrupted on a
+//! disk must not move the whole cluster into the future, because stamps never decrease and the jump could never be undone. Both
+//! the leader and `apply` use the rules in this file, so that the leader's clock agrees with what was applied.
 
 use crate::time::{Flicks, SharedTime};
 
-/// A new epoch begins at most this long after the last stamp. The leader commits something at least once an hour, so an
-/// honest clock is ahead of the last stamp by little more than the time that the cluster had no quorum.
+/// A new epoch begins at most this long after the last stamp. The leader commits something at least once an hour, so a correct
+/// clock is ahead of the last stamp by little more than the time for which the cluster had no quorum.
 pub const AHEAD_MAX: Flicks = Flicks::from_secs(2 * 3600);
 
-/// What one epoch's beginning adds at most to the age of what expires.
+/// The most that the start of an epoch adds to the age of anything that expires.
 pub const AGED_MAX: Flicks = Flicks::from_secs(3600);
 
-/// The floor that a new epoch gets: `floor`, unless that is too far above the last stamp. It is cut then and never refused:
-/// a refusal would leave the cluster without a leader.
+/// Returns the floor of a new epoch: `floor`, capped at [`AHEAD_MAX`] after the last stamp. An excessive floor is capped and
+/// never rejected, because a rejection would leave the cluster without a leader.
 pub fn cut(floor: SharedTime, last_stamp: SharedTime) -> SharedTime {
     floor.min(last_stamp + AHEAD_MAX)
 }

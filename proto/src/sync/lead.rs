@@ -1,13 +1,13 @@
-//! How far ahead the leader announces a command that changes what sounds.
+//! The lead time: how far ahead the leader schedules a command that changes playback.
 //!
-//! Everybody in a room waits for it, so it is as short as the listeners can do with. Each of them reports what it *needs*:
-//! how long a change takes from its stamp until it can sound there. The lead is the need of the slowest one who counts, and
-//! a margin.
+//! Everybody in a room waits for the lead time, so it is as short as the listeners allow. Each listener reports its *need*, which
+//! is the time from a change's stamp until that listener can play the change. The lead time is the need of the slowest listener
+//! that counts, plus a margin.
 //!
-//! Whoever opens a stream of reports has a say in it, so a say needs more than a stream: who has not fetched sound has none,
-//! people count and not their streams, and those who come from one place have one say together, which a minority of them
-//! can't move. What a place asks for beyond the way there, which the leader measures itself, and the commit is counted up to
-//! `ASKED_NS_MAX`; only where half of the places need more do they get it.
+//! Anybody can open a stream of reports, so the influence of a stream is limited. Only listeners that have fetched audio count.
+//! Each person counts once, however many streams they have. All people at one origin (a hashed client address) count as one, and
+//! a minority of them cannot change its value. An origin may ask for up to `ASKED_NS_MAX` beyond the commit time and the one-way
+//! delay, which the leader measures itself. It only gets more if half of the origins need more.
 
 mod need;
 
@@ -19,62 +19,62 @@ use crate::time::Flicks;
 pub use need::{Need, Reported};
 
 const MILLIS: i64 = 1_000_000;
-/// Added to what is needed: a device takes its sound in portions, and a thread may wait for its processor.
+/// The margin added to the need, because a device takes audio in blocks and a thread may have to wait for a CPU.
 const MARGIN_NS: i64 = 20 * MILLIS;
-/// So much longer than the way there and the commit explain may one place make everybody wait. It is enough for a sound card
-/// with a large buffer. Who needs more, for a speaker behind Bluetooth, say, hears changes late.
+/// The most that one origin may add to the lead time beyond its one-way delay and the commit time. This is enough for a sound
+/// card with a large buffer. A listener that needs more, such as one with a Bluetooth speaker, hears changes late.
 const ASKED_NS_MAX: i64 = 150 * MILLIS;
-/// Where needs are not known: what a listener needs besides the way there.
+/// The time that a listener with an unknown need is assumed to take, in addition to the network delay.
 const READY_NS: i64 = 250 * MILLIS;
-/// And the least for those.
+/// The minimum lead time when needs are unknown.
 const UNKNOWN_NS_MIN: i64 = 400 * MILLIS;
-/// No command is announced for later: whoever presses a key waits this long.
+/// The maximum lead time, and so the longest that somebody who presses a key has to wait.
 const LEAD_NS_MAX: i64 = 3000 * MILLIS;
-/// A place above this (and three times the median) doesn't make all the others wait.
+/// An origin is ignored if its round trip exceeds both this and three times the median.
 const OUTLIER_NS_MIN: i64 = 500 * MILLIS;
 
-/// A stream of reports, as it counts here.
+/// The properties of a listener's report stream that affect the lead time.
 #[derive(Clone, Copy, Debug)]
 pub struct Stream<'a> {
-    /// Where it comes from; `None`: not known, which is one place.
+    /// The stream's origin. All streams with an unknown origin (`None`) count as one origin.
     pub origin: Option<Origin>,
-    /// Whom it names.
+    /// The user that the stream names.
     pub user: &'a str,
-    /// Whether it has fetched sound.
+    /// Whether the listener has fetched audio.
     pub has_sound: bool,
     /// Its round trip as the node measured it, nanoseconds.
     pub rtt_ns: i64,
-    /// What it needs; `None`: it does not say.
+    /// The listener's need, or `None` if it reports none.
     pub need: Option<Need>,
 }
 
-/// Those who wait for the commands of a room, in sum.
+/// A summary of a room's listeners, from which the lead time is computed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Audience {
-    /// The 95th percentile of the places' round trips; 0: nobody has a say.
+    /// The 95th percentile of the origins' round trips, or 0 if no listener counts.
     rtt_ns: i64,
-    /// What the one in the middle needs; `None`: nobody has a say.
+    /// The median need, or `None` if no listener counts.
     middle_ns: Option<i64>,
-    /// What places need besides the way there, the least first, and the longest need up to there.
+    /// Each origin's need beyond its one-way delay, in ascending order, paired with the largest total need up to that element.
     needs: Vec<(i64, i64)>,
-    /// The longest way to a place that does not say what it needs.
+    /// The longest one-way delay to an origin that reports no need.
     silent_way_ns: Option<i64>,
 }
 
-/// Of a listener that does not say what it needs: more than any other need.
+/// The need of a listener that reports none. It sorts after every other need.
 const UNKNOWN_NS: i64 = i64::MAX;
 
-/// A person, or the people of one place.
+/// The round trip and need of one person, or of all people at one origin.
 #[derive(Clone, Copy, Debug)]
 pub struct Party {
     /// The round trip to the leader, nanoseconds.
     pub rtt_ns: i64,
-    /// What it needs; `i64::MAX` nanoseconds if it does not say.
+    /// The party's need, which is `i64::MAX` nanoseconds if it reports none.
     pub need: Need,
 }
 
 impl Party {
-    /// One party for each origin that has fetched sound.
+    /// Returns one party for each origin that has fetched audio.
     pub fn of_streams<'a>(streams: impl Iterator<Item = Stream<'a>>) -> Vec<Self> {
         let unknown = Need { ns: UNKNOWN_NS, is_unsteady: false };
         let mut people: BTreeMap<(Option<Origin>, &str), Party> = BTreeMap::new();
@@ -95,7 +95,7 @@ impl Party {
         homes.into_values().filter_map(place).collect()
     }
 
-    /// Half a round trip is the way there.
+    /// The one-way delay, taken as half of the round trip.
     fn way_ns(&self) -> i64 {
         self.rtt_ns / 2
     }
@@ -106,23 +106,23 @@ impl Party {
 }
 
 impl Audience {
-    /// A person is as far as their farthest stream, and needs what their slowest one does. A place has the median of its
-    /// people, the lower one of two. Places above `max(3 × their median, 500 ms)` are left out, and so are those whose needs
-    /// can't be relied on, while they are fewer than the others.
+    /// Summarizes the streams of a room. A person has the largest round trip and the largest need of their streams. An origin has
+    /// the lower median of its people. Origins whose round trip exceeds `max(3 × median, 500 ms)` are ignored. So are origins
+    /// with unsteady needs, as long as they are a minority.
     pub fn of<'a>(streams: impl Iterator<Item = Stream<'a>>) -> Self {
         Self::of_parties(Party::of_streams(streams))
     }
 
-    /// As [`Self::of`], from what [`Party::of_streams`] returned, possibly on several nodes.
+    /// Like [`Self::of`], but starts from the results of [`Party::of_streams`], which may come from several nodes.
     pub fn of_parties(mut places: Vec<Party>) -> Self {
         places.sort_unstable_by_key(|place| place.rtt_ns);
         let Some(middle_rtt_ns) = median(places.iter().map(|place| place.rtt_ns)) else {
             return Self::default();
         };
-        // The median is below the bar, so some are left.
+        // The median is within the limit, so at least one origin remains.
         let bar = OUTLIER_NS_MIN.max(middle_rtt_ns.saturating_mul(3));
         places.truncate(places.partition_point(|place| place.rtt_ns <= bar));
-        // Nearest rank.
+        // This is the nearest-rank percentile.
         let rtt_ns = places[(places.len() * 95).div_ceil(100) - 1].rtt_ns.max(0);
         let unsteady = places.iter().filter(|place| place.need.is_unsteady).count();
         let all_count = unsteady * 2 >= places.len();
@@ -141,7 +141,7 @@ impl Audience {
         Self { rtt_ns, middle_ns, needs, silent_way_ns }
     }
 
-    /// How far ahead a command is announced that changes what they hear, if a commit takes `commit_ns`.
+    /// Returns the lead time for a command that changes playback, if a commit takes `commit_ns`.
     pub fn lead(&self, commit_ns: i64) -> Flicks {
         let longest = self.lead_for_unknown(commit_ns);
         let Some(middle_ns) = self.middle_ns else { return longest };
@@ -151,7 +151,7 @@ impl Audience {
             |(beyond_ns, _): &(i64, i64)| beyond_ns.saturating_add(MARGIN_NS) <= asked_ns_max;
         let heard = self.needs[..self.needs.partition_point(is_heard)].last();
         let told_ns = heard.map_or(0, |(_, longest_ns)| longest_ns.saturating_add(MARGIN_NS));
-        // Who does not say gets as much as anybody may ask for.
+        // An origin that reports no need gets the most that an origin may ask for.
         let silent_ns = self.silent_way_ns.map_or(0, |way_ns| way_ns.saturating_add(asked_ns_max));
         let explained_ns = (self.rtt_ns / 2).saturating_add(commit_ns);
         let lead_ns =
@@ -159,8 +159,8 @@ impl Audience {
         Flicks::from_nanos(lead_ns.min(longest.as_nanos()))
     }
 
-    /// The same for those whose needs are not known: `clamp(250 ms + 1.5 × their round trip + recent commit time, 400 ms, 3 s)`.
-    /// That is time enough to fetch the beginning of a song as well.
+    /// Returns the lead time for listeners whose needs are unknown: `clamp(250 ms + 1.5 × round trip + recent commit time,
+    /// 400 ms, 3 s)`. This is also enough to fetch the beginning of a song.
     pub fn lead_for_unknown(&self, commit_ns: i64) -> Flicks {
         let way_ns = self.rtt_ns.saturating_mul(3).saturating_div(2);
         let ready_ns = way_ns.saturating_add(commit_ns.max(0)).saturating_add(READY_NS);
@@ -168,7 +168,7 @@ impl Audience {
     }
 }
 
-/// The lower one of two.
+/// Returns the median, which is the lower of the two middle values for an even count.
 fn median<T: Ord>(values: impl Iterator<Item = T>) -> Option<T> {
     let mut values: Vec<T> = values.collect();
     let middle = values.len().checked_sub(1)? / 2;
@@ -180,19 +180,19 @@ fn median<T: Ord>(values: impl Iterator<Item = T>) -> Option<T> {
 mod tests {
     use super::*;
 
-    /// A stream from a place of this number, of a user of that name.
+    /// A stream of `user` from the origin with this number.
     fn stream(place: u8, user: &str, rtt_ms: i64) -> Stream<'_> {
         let rtt_ns = rtt_ms.saturating_mul(MILLIS);
         Stream { origin: Some(Origin([place; 8])), user, has_sound: true, rtt_ns, need: None }
     }
 
-    /// Where nobody says what they need.
+    /// The lead time for streams that report no need.
     fn lead_ms(streams: &[Stream<'_>], commit_ms: i64) -> i64 {
         let audience = Audience::of(streams.iter().copied());
         audience.lead(commit_ms.saturating_mul(MILLIS)).as_nanos() / MILLIS
     }
 
-    /// Each from a place of its own.
+    /// One stream for each round trip, each from a different origin.
     fn apart(rtts_ms: &[i64]) -> Vec<Stream<'static>> {
         (0..).zip(rtts_ms).map(|(place, rtt)| stream(place, "ann", *rtt)).collect()
     }
@@ -225,7 +225,7 @@ mod tests {
     fn streams_of_one_person_are_one_person_and_people_of_one_place_have_one_say() {
         let names = ["a", "b", "c", "d", "e", "f", "g", "h"];
         let lying = names.map(|user| stream(9, user, 10_000));
-        // Eight liars from one place, whatever they call themselves, against one and two places with one listener each.
+        // Eight dishonest users with different names share one origin. They face one or two origins with one listener each.
         for honest in [vec![stream(1, "ann", 20)], apart(&[20, 60])] {
             let all: Vec<_> = honest.iter().copied().chain(lying).collect();
             assert_eq!(lead_ms(&all, 0), lead_ms(&honest, 0));

@@ -3,14 +3,14 @@
 use crate::time::{Flicks, SharedTime};
 use crate::wire::v1::TimeReply;
 
-/// `shared = anchor_shared + (raw - anchor_raw) * (1 + drift)`, in integers but for the drift's product.
+/// `shared = anchor_shared + (raw - anchor_raw) * (1 + drift)`. Only the product with the drift uses floating point.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct SharedMap {
     /// Raw clock at the anchor, nanoseconds.
     pub raw_ns: i64,
     /// Shared time at the anchor.
     pub shared: SharedTime,
-    /// By how much shared time runs faster than the raw clock: 1e-6 is 1 ppm.
+    /// How much faster shared time runs than the raw clock, as a ratio: 1e-6 is 1 ppm.
     pub drift: f64,
 }
 
@@ -34,17 +34,17 @@ impl SharedMap {
     }
 }
 
-/// Names one of the maps that a node had: what was measured of one says nothing of another.
+/// Identifies one of a node's successive maps. Measurements of one map do not apply to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MapId {
     /// The node's clock epoch.
     pub epoch: u64,
-    /// The node's raw clock when it set the map, ns; 0: an older build, which doesn't say.
+    /// The node's raw clock when it set the map, ns. An older build does not report it, which gives 0.
     pub set_raw_ns: i64,
 }
 
 impl MapId {
-    /// Of the map that a reply was made by.
+    /// Returns the id of the map that produced a reply's timestamps.
     pub fn of(reply: &TimeReply) -> Self {
         Self { epoch: reply.epoch, set_raw_ns: reply.set_raw_ns }
     }

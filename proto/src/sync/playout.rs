@@ -1,32 +1,30 @@
-//! Playing out in step: when a device's frames sound, and how to steer towards when they are due.
+//! Synchronised playout: estimates when a device's frames are heard, and steers them towards their scheduled time.
 //!
-//! [`DeviceClock`] turns a device's time stamps into a line *frame → raw clock*. [`Controller`]
-//! turns the error (when a frame sounds minus when it is due) into a resampling rate that nobody
-//! hears, or into a jump where that is hopeless.
+//! [`DeviceClock`] fits a line *frame → raw clock* to a device's timestamps. [`Controller`] turns the error (when a frame is
+//! heard minus when it is due) into an inaudible change of the resampling rate, or into a jump if the error is too large for
+//! that.
 //!
-//! The controller sees the error at the frame that is rendered next, which it knows exactly but
-//! for the device clock's noise. So there is no delay in the loop, and its gains only have to be
-//! slow enough to be inaudible.
+//! The controller measures the error at the next frame to be rendered, which it knows exactly except for the device clock's
+//! noise. So the loop has no delay, and its gains only have to be low enough to be inaudible.
 
 mod device_clock;
 
 pub use device_clock::DeviceClock;
 
-/// What to do about an error.
+/// The correction for a playout error.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Steering {
-    /// Play the song faster than nominal by so many ppm of device frames.
+    /// Play the song faster than nominal by this many ppm of device frames.
     Rate(f64),
-    /// Move to where it is due, with a short crossfade.
+    /// Jump to the scheduled position, with a short crossfade.
     Jump,
 }
 
-/// From the playout error to a rate: proportional and integral, bounded, and slow enough to be
-/// inaudible.
+/// A proportional-integral controller that turns the playout error into a rate. The rate is bounded, and changes slowly enough to
+/// be inaudible.
 ///
-/// 500 ppm are 0.9 cents. A 1 ms error is under 0.25 ms after 4 s. An error that steering could
-/// only remove in many seconds jumps: one crossfade of 5 ms is better than being an audible echo
-/// of the others for long.
+/// 500 ppm is 0.9 cents of pitch. An error of 1 ms falls below 0.25 ms within 4 s. An error that steering would need many seconds
+/// to remove causes a jump, because one crossfade of 5 ms is better than a long audible echo of the other listeners.
 #[derive(Clone, Debug, Default)]
 pub struct Controller {
     rate_ppm: f64,
@@ -36,28 +34,29 @@ pub struct Controller {
 }
 
 const PROPORTIONAL_PER_S: f64 = 0.5;
-/// For what the estimated rate leaves, which is little: so slow that it hardly overshoots.
+/// The integral term only corrects the small residual of the estimated rate, so its gain is low enough to hardly overshoot.
 const INTEGRAL_PER_S2: f64 = 0.01;
 const INTEGRAL_PPM_MAX: f64 = 100.0;
-/// Larger errors are steps of an estimate or of a clock, and say nothing about its rate.
+/// Larger errors are not integrated. They come from steps of an estimate or a clock, and say nothing about the rate.
 const INTEGRAL_ERROR_NS: f64 = 200e3;
-/// Around the estimated rate.
+/// The largest correction relative to the estimated rate.
 const STEER_PPM_MAX: f64 = 500.0;
 const SLEW_PPM_PER_S: f64 = 500.0;
-/// A gap is heard from about 2 ms on.
+/// An offset becomes audible at about 2 ms.
 const JUMP_ERROR_NS: f64 = 2e6;
 const JUMP_AFTER_S: f64 = 1.0;
 
 impl Controller {
-    /// Aligned by other means (start, resume, underrun, jump): nothing to slew from.
+    /// Reports that playback was aligned by other means (start, resume, underrun or jump), so the next rate applies without
+    /// slewing.
     pub fn realigned(&mut self) {
         self.moving = false;
         self.over_s = 0.0;
     }
 
-    /// The error `error_ns` of the next frame, positive if it sounds later than it is due;
-    /// `estimated_ppm`, by how much faster than nominal the device's frames have to be played by
-    /// what is known of its clock and shared time; and `dt_s`, how long the last rate held.
+    /// Computes the next correction. `error_ns` is the error of the next frame, and is positive if the frame is late.
+    /// `estimated_ppm` is how much faster than nominal the frames must be played, according to the estimates of the device clock
+    /// and of shared time. `dt_s` is how long the previous rate was in effect.
     pub fn steer(&mut self, error_ns: f64, estimated_ppm: f64, dt_s: f64) -> Steering {
         self.over_s = if error_ns.abs() > JUMP_ERROR_NS { self.over_s + dt_s } else { 0.0 };
         if self.over_s >= JUMP_AFTER_S {

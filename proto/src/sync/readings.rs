@@ -1,4 +1,4 @@
-//! What the other nodes' clocks tell a new leader that can't continue its own.
+//! How a new leader that cannot continue its own clock recovers the time from the other nodes' clocks.
 
 use crate::convert::{self, Malformed};
 use crate::time::{Flicks, SharedTime};
@@ -6,7 +6,7 @@ use crate::wire::peer::v1::ReadClockReply;
 
 use super::succession::{Doubt, Succession};
 
-/// Two crystals are within ±100 ppm of true time, so they run apart by this at most, parts in 10^9.
+/// The largest drift between two crystals, parts in 10^9. Each is within ±100 ppm of true time.
 pub const CRYSTALS_APART_PPB: i64 = 200_000;
 
 /// One node's clock, read by another node.
@@ -16,22 +16,22 @@ pub struct Reading {
     pub raw_ns: i64,
     /// Shared time at that instant.
     pub shared: SharedTime,
-    /// The committed clock epoch that the clock was last of; 0: of none.
+    /// The committed clock epoch to which the clock last belonged, or 0 if there is none.
     pub epoch: u64,
-    /// Whether it ran without a break since then. If not, it only says where time was at least.
+    /// Whether the clock has run without a break since then. If not, the reading is only a lower bound on the time.
     pub continued: bool,
-    /// How far it may be from the time of the last leader in `reference`, the exchange included.
+    /// The error bound relative to the last leader in `reference`, including the error of the exchange.
     pub doubt: Doubt,
-    /// The leaders up to the one that it was compared with last.
+    /// The succession up to the leader with which the clock was last compared.
     pub reference: Succession,
 }
 
 impl Reading {
-    /// From an exchange: sent and back by the reader's raw clock, ns. Half of the round trip is part of the doubt, and so
-    /// is that the two crystals run apart.
+    /// Builds a reading from an exchange. `sent_ns` and `back_ns` are readings of the reader's raw clock. The error bound
+    /// includes half of the round trip, and the drift between the two crystals.
     ///
     /// # Errors
-    /// If the reply tells an instant that can't be.
+    /// Fails if the reply has an out-of-range timestamp.
     pub fn answered(sent_ns: i64, reply: &ReadClockReply, back_ns: i64) -> Result<Self, Malformed> {
         let rtt_ns = back_ns.saturating_sub(sent_ns).max(0);
         let exchange = Doubt::new(rtt_ns / 2 + 1, CRYSTALS_APART_PPB);
@@ -46,7 +46,7 @@ impl Reading {
         })
     }
 
-    /// What it would say at a later reading of the reader's raw clock, as if both machines' crystals were alike.
+    /// Extrapolates the reading to a later value of the reader's raw clock, assuming that both crystals run at the same rate.
     fn later(&self, raw_ns: i64) -> Self {
         let span_ns = raw_ns.saturating_sub(self.raw_ns);
         let shared = self.shared + Flicks::from_nanos(span_ns);
@@ -54,7 +54,7 @@ impl Reading {
         Self { raw_ns, shared, doubt, ..*self }
     }
 
-    /// As a node says it of itself.
+    /// Encodes a node's reading of its own clock as a reply.
     pub fn to_wire(&self) -> ReadClockReply {
         ReadClockReply {
             shared: self.shared.0,
@@ -67,22 +67,22 @@ impl Reading {
     }
 }
 
-/// What a new leader makes of its own clock and the other nodes'.
+/// What a new leader concludes from its own clock and those of the other nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Found {
-    /// A clock of the committed epoch that runs, and how far it may be off the time of the epoch's last leader.
+    /// A running clock of the committed epoch, and its error bound relative to the epoch's last leader.
     Now(Reading, Doubt),
-    /// Where time was at least when it stopped.
+    /// A lower bound on the time, from clocks that stopped.
     AtLeast(SharedTime),
     /// No node knows more than the log.
     Nothing,
 }
 
-/// Judges readings at an instant of the reader's raw clock. Readings of another epoch than the committed one are ignored, and
-/// so are those that are provably behind the last stamp.
+/// Chooses the best of the readings, as of an instant of the reader's raw clock. It ignores readings from any epoch but the
+/// committed one, and running clocks that are provably behind the last stamp.
 ///
-/// Of the clocks that ran on, the one with the smallest bound is taken. Of clocks that stopped, the one in the middle
-/// (the higher one of two): so one wrong file among three neither carries time ahead nor back.
+/// Among the clocks that kept running, it takes the one with the smallest bound. If there is none, it takes the upper median of
+/// the stopped clocks, so that one corrupt file among three moves the time neither forwards nor backwards.
 pub fn judge(
     readings: &[Reading],
     committed: &Succession,
@@ -104,7 +104,7 @@ pub fn judge(
     stopped.get(stopped.len() / 2).map_or(Found::Nothing, |shared| Found::AtLeast(*shared))
 }
 
-/// Whether a clock is wrong for certain: even with its whole doubt it is behind a stamp that was given.
+/// Whether a clock is certainly wrong, because it is behind an issued stamp by more than its error bound.
 pub fn is_behind(shared: SharedTime, doubt: Doubt, last_stamp: SharedTime) -> bool {
     last_stamp.since(shared).as_nanos() > doubt.bound_ns
 }
@@ -123,7 +123,7 @@ mod tests {
         Succession { epoch: 3, term: 7, since: at(100), doubt: Doubt::default() }
     }
 
-    /// Read at raw 0, of a node that followed the last leader.
+    /// A reading at raw time 0, from a node that followed the last leader.
     fn running(secs: i64, bound_ns: i64) -> Reading {
         let doubt = Doubt::new(bound_ns, 1_000);
         let reference = committed();
@@ -162,7 +162,7 @@ mod tests {
         let found = judge(&readings, &committed(), at(400), 0);
         assert_eq!(found, Found::Now(readings[1], Doubt::new(2_000, 1_000)));
         assert_eq!(judge(&readings[..1], &committed(), at(400), 0), Found::Nothing);
-        // It may be right if it is off by no more than it says.
+        // A clock that is behind by no more than its bound may be right.
         let doubtful = running(399, 2 * SECOND_NS);
         assert!(matches!(judge(&[doubtful], &committed(), at(400), 0), Found::Now(..)));
     }

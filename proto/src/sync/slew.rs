@@ -1,18 +1,17 @@
-//! Slewing: a clock that is off comes to the right time by running a little faster or slower. It never jumps, and it never
-//! runs backwards.
+//! Slewing corrects a clock by running it slightly faster or slower, so that it never jumps or runs backwards.
 //!
-//! There are two slews, because two kinds of clock need different things:
+//! There are two implementations, because nodes and listeners have different requirements:
 //!
 //! | | [`SlewedMap`]: a node's clock | [`Holdover`]: a listener's clock |
 //! | --- | --- | --- |
-//! | who reads it | every stamp and every probe, on any thread, without a lock | the player, who looks a moment ahead |
-//! | who steers it | each burst of probes; between two of them, and after the last one, nobody | a task, five times a second |
-//! | so its shape is | two lines: one up to the instant at which the offset is gone, one from there on | one line, bent anew each time |
-//! | fastest | 300 ppm: nobody hears a follower | 200 ppm: every listener hears it |
-//! | also says | what rate it will settle at, which is the reference's rate if this node leads next | how much is still to be let in, which is part of the stated bound |
+//! | readers | every stamp and every probe, on any thread, without a lock | the player, which looks slightly ahead |
+//! | steered by | each burst of probes, and nothing between or after them | a task, five times a second |
+//! | shape | two lines: one until the offset is gone, and one from then on | one line, whose slope is set at each update |
+//! | maximum slew | 300 ppm, since nobody hears a follower's clock | 200 ppm, since every listener hears it |
+//! | also reports | its final rate, the reference rate if this node leads next | the remaining offset, part of the bound |
 //!
-//! A node's clock as one line would overshoot whenever the next burst is late, and the leader may be gone by then. A
-//! listener's clock as two lines would give the player a rate that changes while it renders ahead.
+//! With a single line, a node's clock would overshoot whenever the next burst is late, and the leader may be gone by then. With
+//! two lines, a listener's clock would change its rate while the player renders ahead.
 
 mod holdover;
 mod slewed_map;
@@ -20,6 +19,6 @@ mod slewed_map;
 pub use holdover::{Holdover, Steered};
 pub use slewed_map::SlewedMap;
 
-/// An offset beyond this is no measurement's error: a machine slept or stood still, or the time was never right. Slewing would
-/// take minutes, so the clock steps.
+/// A clock steps if its offset exceeds this. Such an offset is not a measurement error: a machine slept or stalled, or the time
+/// was never right. Slewing it out would take minutes.
 pub const STEP_NS: i64 = 100_000_000;

@@ -1,40 +1,40 @@
-//! How far apart the times of one clock epoch's leaders may be.
+//! Bounds the difference between the clocks of the successive leaders of one clock epoch.
 //!
-//! A new leader goes on with its own map. Its `ClockEpoch` says how far that is off the time of the leader before, and
-//! how fast the two may run apart. The log sums that up; so whoever knows how far off it was from any one of an epoch's
-//! leaders also knows how far off it may be from the last one, however many came and went in between. This is the
-//! triangle inequality, and holds for as long as each leader's own word does.
+//! A new leader continues with its own map. Its `ClockEpoch` entry bounds the offset and drift between that map and the previous
+//! leader's time. The log accumulates these bounds. So a node that knows its error relative to any leader of an epoch can also
+//! bound its error relative to the latest one, however many leaders came in between. This is the triangle inequality, and holds
+//! as long as each leader's own bound does.
 
 use crate::convert::within_range;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
-/// How far off a time may be, and how fast that may grow.
+/// An error bound on a time, and the rate at which the bound grows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Doubt {
-    /// At one instant, ns. Never negative; `i64::MAX`: nothing is known.
+    /// The bound at one instant, ns. It is never negative, and `i64::MAX` means that the error is unknown.
     pub bound_ns: i64,
     /// By how much the two rates may differ, parts in 10^9. Never negative.
     pub drift_ppb: i64,
 }
 
 impl Doubt {
-    /// Nothing is known.
+    /// An unbounded error.
     pub const UNKNOWN: Self = Self { bound_ns: i64::MAX, drift_ppb: 0 };
 
-    /// From numbers that may have come from outside: what is below 0 is 0.
+    /// Creates a bound from untrusted numbers. Negative values become 0.
     pub fn new(bound_ns: i64, drift_ppb: i64) -> Self {
         Self { bound_ns: bound_ns.max(0), drift_ppb: drift_ppb.max(0) }
     }
 
-    /// What has become of it after `span_ns`; the past is as the present.
+    /// Returns the bound after `span_ns`. A negative span leaves it unchanged.
     pub fn after(self, span_ns: i64) -> Self {
         let grown = i128::from(span_ns.max(0)) * i128::from(self.drift_ppb) / 1_000_000_000;
         let grown_ns = i64::try_from(grown).unwrap_or(i64::MAX);
         Self { bound_ns: self.bound_ns.saturating_add(grown_ns), ..self }
     }
 
-    /// Of a time that is off by this from one that is off by `other`.
+    /// Adds two bounds. If A is within `self` of B, and B is within `other` of C, then A is within the result of C.
     pub fn plus(self, other: Self) -> Self {
         Self {
             bound_ns: self.bound_ns.saturating_add(other.bound_ns),
@@ -43,22 +43,22 @@ impl Doubt {
     }
 }
 
-/// The leaders of one clock epoch up to one of them, in sum. The default is before the first one.
+/// A summary of the leaders of one clock epoch, up to a given leader. The default value precedes the first leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Succession {
     /// The clock epoch.
     pub epoch: u64,
-    /// The term of the last one.
+    /// The term of the last leader.
     pub term: u64,
-    /// When that one began.
+    /// When the last leader took over.
     pub since: SharedTime,
-    /// How far its time may have been from that of the epoch's first leader then. Only differences between two of an
-    /// epoch's successions mean anything.
+    /// The bound between the last leader's time and that of the epoch's first leader, at `since`. Only the difference between two
+    /// successions of one epoch is meaningful.
     pub doubt: Doubt,
 }
 
 impl Succession {
-    /// With the leader that opens with this `ClockEpoch`.
+    /// Returns the succession extended by the leader whose term opens with this `ClockEpoch`.
     pub fn followed_by(&self, opened: &log::ClockEpoch) -> Self {
         let term = opened.term;
         let since = within_range(opened.since).max(self.since);
@@ -69,8 +69,8 @@ impl Succession {
         Self { term, since, doubt: self.doubt_at(since).plus(doubt), ..*self }
     }
 
-    /// How far the time of its last leader may be, at `now`, from the time that the last leader of `earlier` would have.
-    /// Unknown if that is of another epoch, or if a leader in between knew nothing.
+    /// Bounds the difference at `now` between the time of the last leader and the time that the last leader of `earlier` would
+    /// have. The result is unknown if `earlier` is from another epoch, or if a leader in between had no bound.
     pub fn doubt_from(&self, earlier: &Self, now: SharedTime) -> Doubt {
         let then = earlier.doubt_at(now);
         let here = self.doubt_at(now);
@@ -87,13 +87,13 @@ impl Succession {
         self.doubt.after(now.since(self.since).as_nanos())
     }
 
-    /// For snapshots.
+    /// Encodes the succession for a snapshot.
     pub fn to_wire(&self) -> log::Succession {
         let Self { epoch, term, since, doubt: Doubt { bound_ns, drift_ppb } } = *self;
         log::Succession { epoch, term, since: since.0, bound_ns, drift_ppb }
     }
 
-    /// From a snapshot.
+    /// Decodes a succession from a snapshot.
     pub fn from_wire(wire: &log::Succession) -> Self {
         let log::Succession { epoch, term, since, bound_ns, drift_ppb } = *wire;
         Self { epoch, term, since: within_range(since), doubt: Doubt::new(bound_ns, drift_ppb) }
@@ -127,7 +127,7 @@ mod tests {
         }
     }
 
-    /// Leaders at 10, 20 and 40 s, of which the second is off by a millisecond and 2 ppm, the third by 3 µs and 5 ppm.
+    /// Three leaders that start at 10, 20 and 40 s. The second is off by 1 ms and 2 ppm, and the third by 3 µs and 5 ppm.
     fn three() -> [Succession; 3] {
         let first = Succession::default().followed_by(&opened(1, 3, 10, 77, 77));
         let second = first.followed_by(&opened(1, 4, 20, 1_000_000, 2_000));
@@ -143,7 +143,7 @@ mod tests {
         // 80 s at 2 ppm, and 60 s at 5 ppm.
         assert_eq!(third.doubt_from(&first, at(100)), Doubt::new(1_463_000, 7_000));
         assert_eq!(third.doubt_from(&third, at(100)), Doubt::default());
-        // Whoever knows less of the past may be closer than it says, not farther away.
+        // A bound relative to an older leader is never tighter than one relative to a newer leader.
         for now in [40, 50, 4_000] {
             let far = third.doubt_from(&first, at(now));
             let near = third.doubt_from(&second, at(now));
@@ -157,7 +157,7 @@ mod tests {
         let bumped = third.followed_by(&opened(2, 10, 50, 0, 0));
         assert_eq!((bumped.epoch, bumped.term, bumped.doubt), (2, 10, Doubt::default()));
         assert_eq!(bumped.doubt_from(&third, at(60)), Doubt::UNKNOWN);
-        // An older epoch is none that could be opened; should it be, the one in force stays.
+        // No leader should open an older epoch. If one does, the current epoch stays.
         assert_eq!(bumped.followed_by(&opened(1, 11, 60, 5, 0)).epoch, 2);
     }
 

@@ -1,4 +1,4 @@
-//! Levelling against the rule as it can be read, which walks whole runs; and how much work each edit of a long queue is.
+//! Compares levelling with a naive implementation that walks whole runs, and measures the cost of each edit of a long queue.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::loudness::Gain;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::v1::Track;
 
-/// The upcoming entries, and what levelling asks of the rest of a room.
+/// The naive implementation, with the upcoming entries and the other state of a room that levelling needs.
 struct Plain {
     upcoming: Vec<Entry>,
     current: Option<Entry>,
@@ -68,7 +68,7 @@ impl Plain {
         self.level_around(at);
     }
 
-    /// What an event does to the upcoming entries.
+    /// Applies an event to the upcoming entries.
     fn change(&mut self, kind: &EventKind) {
         match kind {
             EventKind::Enqueued { entry, before } if self.current.is_some() => {
@@ -121,7 +121,7 @@ fn gains_are_plain(attempts: Vec<Attempt>) -> Result<(), TestCaseError> {
         stamp += attempt.wait;
         let at = FLICK.instant(stamp + attempt.lead).max(room.last_effective());
         let Some(kind) = FLICK.judge(&room, &attempt.edit, stamp, at) else { continue };
-        // Songs that come again keep their gains, and are no matter of levelling.
+        // Repeated songs keep their gains, so levelling does not apply to them.
         if matches!(kind, EventKind::EpochBumped { .. } | EventKind::RepeatChanged { .. }) {
             continue;
         }
@@ -132,7 +132,7 @@ fn gains_are_plain(attempts: Vec<Attempt>) -> Result<(), TestCaseError> {
         prop_assert_eq!(room.upcoming.iter().collect::<Vec<_>>(), plain.upcoming);
         let again = Room::from_wire(&room.to_wire()).expect("its own snapshot");
         prop_assert_eq!(&again, &room);
-        // It goes on as the room of a node that read a snapshot would.
+        // Continue with the restored room, as a node that loaded a snapshot would.
         room = again;
     }
     Ok(())
@@ -152,7 +152,7 @@ fn what_has_begun_keeps_its_gain_when_it_is_moved() {
     gains_are_plain(attempts.into()).expect("as by the plain rule");
 }
 
-/// A room with a queue of one album, of songs that each take a second, each louder than the one before.
+/// A room whose queue holds one album of one-second songs, each louder than the previous one.
 struct Long {
     room: Room,
     queued: u64,
@@ -174,7 +174,7 @@ impl Long {
         long
     }
 
-    /// Does it, and says how many nodes of the queue were looked at.
+    /// Applies an event, and returns how many nodes of the queue's tree were visited.
     fn steps(&mut self, kind: EventKind, secs: i64) -> usize {
         let at = SharedTime(Flicks::from_secs(secs).0);
         let at = at.max(self.room.last_effective());
@@ -207,7 +207,7 @@ impl Long {
             ("enqueue another album", self.enqueue("other", None)),
         ];
         let other = id(self.queued);
-        // Into the middle of the album, and away again: one run becomes two, and one again.
+        // Moving another album's song into the middle splits the run in two, and moving it away joins them again.
         let mut edit = |name, kind, secs| costs.push((name, self.steps(kind, secs)));
         edit("part the album", EventKind::Moved { entry: other, before: Some(id(middle)) }, 0);
         edit("join it", EventKind::Moved { entry: other, before: None }, 0);

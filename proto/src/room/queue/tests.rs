@@ -1,4 +1,4 @@
-//! The queue against a plain list.
+//! Compares the queue with a plain `Vec`.
 
 use std::sync::Arc;
 
@@ -18,12 +18,12 @@ fn entry(id: u64, frames: u64) -> Entry {
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// Before the entry of this rank; at the end.
+    /// Inserts before the entry at this index, or at the end of an empty queue.
     Insert(prop::sample::Index),
     Last,
     Remove(prop::sample::Index),
     PopFront,
-    /// What was popped last comes back.
+    /// Puts back the entry that was popped last.
     PushFront,
 }
 
@@ -103,7 +103,7 @@ fn an_entry_is_in_the_queue_once() {
 #[test]
 fn labels_are_given_out_anew_when_they_run_out() {
     let mut queue: Queue = [entry(1, 5), entry(2, 5)].into_iter().collect();
-    // Each one just before the second: the labels between them are halved each time.
+    // Each insertion just before entry 2 halves the gap between the labels there.
     for id in 3..1000 {
         assert_eq!(queue.insert(entry(id, 5), Some(EntryId(2))), Some(id as usize - 2));
     }

@@ -1,12 +1,11 @@
-//! A sequence of entries as a balanced tree that knows its sums.
+//! A sequence of entries, stored as a balanced tree with an aggregate for each subtree.
 //!
-//! The tree is weight-balanced with the parameters (3, 2), which Hirai and Yamamoto ("Balancing weight-balanced trees",
-//! JFP 21, 2011) prove to be right. All changes are made of splitting and linking (Blelloch, Ferizovic and Sun, "Just
-//! join for parallel ordered sets", SPAA 2016), so each takes steps in proportion to the logarithm of the length. Nodes
-//! are shared between clones.
+//! The tree is weight-balanced with the parameters (3, 2), which Hirai and Yamamoto ("Balancing weight-balanced trees", JFP 21,
+//! 2011) prove correct. Every change is built from splitting and linking (Blelloch, Ferizovic and Sun, "Just join for parallel
+//! ordered sets", SPAA 2016), so it takes logarithmic time. Clones share their nodes.
 //!
-//! Every node sums up what is below it. A gain that is given to a whole subtree is noted at its root, and goes down when
-//! the subtree is opened.
+//! Every node holds the aggregates of its subtree. Gains propagate lazily: a gain for a whole subtree is stored at its root, and
+//! is pushed down when that root is taken apart.
 
 use std::sync::Arc;
 
@@ -18,7 +17,7 @@ use crate::time::Flicks;
 #[derive(Clone, Default)]
 pub(super) struct Tree(Option<Arc<Node>>);
 
-/// An entry, and the label by which its place is found: labels rise along the sequence.
+/// An entry and the label by which its index is found. Labels increase along the sequence.
 #[derive(Clone)]
 pub(super) struct Slot {
     pub label: i128,
@@ -32,13 +31,13 @@ struct Node {
     right: Tree,
     len: usize,
     length: Flicks,
-    /// The least of the entries' own gains, which is that of the loudest.
+    /// The minimum of the entries' own gains, which is the gain of the loudest entry.
     least: Option<Gain>,
-    /// What the entries share with no track, in bytes.
+    /// The bytes that the entries do not share with their tracks.
     own_bytes: u64,
-    /// All are of one album.
+    /// Whether all entries of the subtree are from one album.
     is_one_album: bool,
-    /// What all of the subtree has been brought to since, this node's entry included.
+    /// A pending gain for the whole subtree, including this node's entry.
     gain: Option<Gain>,
 }
 
@@ -52,17 +51,17 @@ impl Tree {
         self.node().map_or(Flicks::ZERO, |node| node.length)
     }
 
-    /// What the entries share with no track, in bytes.
+    /// The bytes that the entries do not share with their tracks.
     pub fn own_bytes(&self) -> u64 {
         self.node().map_or(0, |node| node.own_bytes)
     }
 
-    /// The least of the songs' own gains.
+    /// The minimum of the songs' own gains.
     pub fn least(&self) -> Option<Gain> {
         self.node().and_then(|node| node.least)
     }
 
-    /// From slots whose labels rise.
+    /// Builds a tree from `count` slots with increasing labels.
     pub fn from_slots(slots: &mut impl Iterator<Item = Slot>, count: usize) -> Self {
         if count == 0 {
             return Self::default();
@@ -97,7 +96,7 @@ impl Tree {
         }
     }
 
-    /// The index of the slot with this label; where it would be if it is not in the tree.
+    /// Returns the index of the slot with this label, or the index at which it would be inserted.
     pub fn index_of(&self, label: i128) -> usize {
         let mut tree = self;
         let mut before = 0;
@@ -121,15 +120,15 @@ impl Tree {
         Some((index, self.get(index).filter(|slot| slot.label == label)?))
     }
 
-    /// Puts a slot in the place of the one at `index`.
+    /// Replaces the slot at `index`.
     pub fn replace(&mut self, index: usize, slot: Slot) {
         let (before, rest) = std::mem::take(self).split(index);
         let (_, after) = rest.split_first().unwrap_or_else(|| (slot.clone(), Self::default()));
         *self = link(before, slot, after);
     }
 
-    /// The index of the song that sounds `offset` after the first one began, and when it begins. Past the last one: the
-    /// length of the sequence, and that of all its songs.
+    /// Returns the index and start offset of the song that plays `offset` after the first one started. Past the end, it returns
+    /// the number of entries and their total duration.
     pub fn sounding(&self, mut offset: Flicks) -> (usize, Flicks) {
         let mut tree = self;
         let mut index = 0;
@@ -151,7 +150,7 @@ impl Tree {
         (index, begin)
     }
 
-    /// How many entries are of this album, from the first on without a break.
+    /// Counts the consecutive entries from this album at the start of the sequence.
     pub fn first_of_album(&self, album: Album<'_>) -> usize {
         let Some(node) = self.node() else { return 0 };
         if node.is_one_album {
@@ -164,7 +163,7 @@ impl Tree {
         left + 1 + node.right.first_of_album(album)
     }
 
-    /// The same, from the last one backwards.
+    /// Counts the consecutive entries from this album at the end of the sequence.
     pub fn last_of_album(&self, album: Album<'_>) -> usize {
         let Some(node) = self.node() else { return 0 };
         if node.is_one_album {
@@ -177,7 +176,7 @@ impl Tree {
         right + 1 + node.left.last_of_album(album)
     }
 
-    /// What comes before an index, and what comes from there on.
+    /// Splits the sequence into the entries before index `at` and the rest.
     pub fn split(self, at: usize) -> (Self, Self) {
         let Some((left, slot, right)) = self.open() else { return Default::default() };
         if at <= left.len() {
@@ -190,7 +189,7 @@ impl Tree {
         }
     }
 
-    /// The first slot, and the rest.
+    /// Splits off the first slot.
     pub fn split_first(self) -> Option<(Slot, Self)> {
         let (left, slot, right) = self.open()?;
         match left.split_first() {
@@ -199,7 +198,7 @@ impl Tree {
         }
     }
 
-    /// This one, and behind it another one whose labels are higher.
+    /// Appends a tree whose labels are higher.
     pub fn followed_by(self, after: Self) -> Self {
         match after.split_first() {
             Some((slot, rest)) => link(self, slot, rest),
@@ -207,12 +206,12 @@ impl Tree {
         }
     }
 
-    /// This one, and behind it one slot and then another tree.
+    /// Appends one slot and then another tree.
     pub fn linked(self, slot: Slot, after: Self) -> Self {
         link(self, slot, after)
     }
 
-    /// Brings all entries to one gain.
+    /// Sets the gain of all entries.
     pub fn set_gain(&mut self, gain: Gain) {
         if let Some(node) = &mut self.0 {
             Arc::make_mut(node).gain = Some(gain);
@@ -231,7 +230,7 @@ impl Tree {
         self.0.as_deref()
     }
 
-    /// Takes the root apart.
+    /// Takes the root apart, and pushes its pending gain down.
     fn open(self) -> Option<(Self, Slot, Self)> {
         super::steps::count();
         let Node { mut left, mut slot, mut right, gain, .. } = Arc::unwrap_or_clone(self.0?);
@@ -268,12 +267,12 @@ impl Slot {
     }
 }
 
-/// Too heavy to stand beside the other one.
+/// Whether `one` is too heavy to be the sibling of `other`.
 fn is_heavier(one: &Tree, other: &Tree) -> bool {
     one.weight() > 3 * other.weight()
 }
 
-/// A root over two trees that are balanced with each other.
+/// Builds a node from two trees that are balanced with each other.
 fn node(left: Tree, slot: Slot, right: Tree) -> Tree {
     let below_left = left.node();
     let below_right = right.node();
@@ -301,7 +300,7 @@ fn node(left: Tree, slot: Slot, right: Tree) -> Tree {
     })))
 }
 
-/// A root over two trees of any size.
+/// Joins two trees of any size, with `slot` between them.
 fn link(left: Tree, slot: Slot, right: Tree) -> Tree {
     if is_heavier(&left, &right) {
         let Some((outer, root, inner)) = left.open() else {
@@ -318,7 +317,7 @@ fn link(left: Tree, slot: Slot, right: Tree) -> Tree {
     }
 }
 
-/// A root over two trees that may be out of balance by what one link brings: turned once or twice where they are.
+/// Builds a node from two trees that one link may have unbalanced, with a single or double rotation if needed.
 fn balance(left: Tree, slot: Slot, right: Tree) -> Tree {
     let is_single = |inner: &Tree, outer: &Tree| inner.weight() < 2 * outer.weight();
     if is_heavier(&right, &left) {
@@ -352,7 +351,7 @@ fn balance(left: Tree, slot: Slot, right: Tree) -> Tree {
     }
 }
 
-/// Slots in order, from a node's left to its right.
+/// An in-order iterator over the slots.
 pub(super) struct Iter<'a> {
     stack: Vec<(&'a Node, Option<Gain>)>,
 }

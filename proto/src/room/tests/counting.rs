@@ -1,15 +1,15 @@
-//! What a room does, worked out by counting.
+//! A simple reference model of a room.
 
 use super::*;
 
-/// A room that counts: flick by flick, with no more arithmetic than adding one.
+/// A model that steps through time flick by flick, and uses no arithmetic other than adding one.
 #[derive(Default)]
 pub(super) struct Counting {
     pub(super) current: Option<(EntryId, i64)>,
     pub(super) position: i64,
     pub(super) playing: bool,
     pub(super) upcoming: Vec<(EntryId, i64)>,
-    /// With the id of its next round, if it has one.
+    /// The played songs, each with the id of its next round if it has one.
     history: Vec<((EntryId, i64), Option<EntryId>)>,
     repeat: Repeat,
     /// The current song's next round.
@@ -18,7 +18,7 @@ pub(super) struct Counting {
 }
 
 impl Counting {
-    /// One flick passes.
+    /// Advances by one flick.
     pub(super) fn pass(&mut self, stands: bool) {
         let playing = self.current.filter(|_| self.playing && !stands);
         let Some((id, length)) = playing else { return };
@@ -43,7 +43,7 @@ impl Counting {
         self.begin(next);
     }
 
-    /// The current song goes to the history, and to the queue's end if all are repeated.
+    /// Moves the current song to the history. With `Repeat::All`, it is also appended to the queue.
     fn leave(&mut self) {
         let Some((id, length)) = self.current else { return };
         self.history.retain(|(_, again)| *again != Some(id));

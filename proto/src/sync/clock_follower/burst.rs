@@ -1,24 +1,23 @@
-//! A burst of probes to one node: which of its exchanges count together.
+//! Groups the exchanges with one node into a burst.
 
 use super::TimeSource;
 use crate::sync::{MapId, Probe};
 use crate::wire::v1::TimeReply;
 
-/// Probes in a burst. The fastest one of them counts.
+/// The number of probes in a burst. The filter uses the fastest one.
 pub const PROBES: usize = 8;
 
-/// Exchanges with one node, all of them of one term and one map of that node.
+/// Exchanges with one node, all within one term and one map of that node.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Burst {
-    /// What was measured.
+    /// The timestamps of the exchanges.
     pub probes: Vec<Probe>,
-    /// The last reply, for all that is not a time stamp.
+    /// The last reply, which supplies everything other than the timestamps.
     pub last: TimeReply,
 }
 
 impl Burst {
-    /// Takes an exchange. If the node has begun another term or another map, what was measured before is of another time, and
-    /// goes.
+    /// Adds an exchange. If the node has a new term or map, the earlier probes measured a different clock and are discarded.
     pub fn take(&mut self, probe: Probe, reply: TimeReply) {
         let time_of = |reply: &TimeReply| (reply.term, MapId::of(reply));
         if time_of(&reply) != time_of(&self.last) {
@@ -28,7 +27,7 @@ impl Burst {
         self.last = reply;
     }
 
-    /// Whose time it measured, if that node led.
+    /// The time source that the burst measured, provided that the node was the leader.
     pub fn source(&self) -> TimeSource {
         let TimeReply { node, term, epoch, .. } = self.last;
         TimeSource { node, term, epoch }

@@ -1,30 +1,30 @@
-//! One leader's clock after another's: how long nobody led, and by how much time moved.
+//! Measures a change of leader: how long there was none, and how far shared time moved.
 
 use super::{LeaderChange, Moved};
 use crate::sync::ClockFilter;
 
-/// A leader that does not answer any more, until the time of the next one is used.
+/// The record of a lost leader, which is kept until the next leader's time is used.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Handover {
     from: u64,
-    /// When it answered last, and when somebody else led first: the raw clock, ns.
+    /// The raw clock at the old leader's last reply, and at the first reply of another leader, ns.
     heard_raw_ns: i64,
     back_raw_ns: Option<i64>,
 }
 
 impl Handover {
-    /// From a node that answered last at `heard_raw_ns`.
+    /// Starts a handover from a node that last replied at `heard_raw_ns`.
     pub fn new(from: u64, heard_raw_ns: i64) -> Self {
         Self { from, heard_raw_ns, back_raw_ns: None }
     }
 
-    /// Somebody leads again.
+    /// Records when a new leader first replied.
     pub fn back(&mut self, raw_ns: i64) {
         self.back_raw_ns.get_or_insert(raw_ns);
     }
 
-    /// What there is to tell once the time of `to` is used instead; `None`: it is the same node again. `clocks`: what was known
-    /// of the time before, and of the time from now on, unless they have nothing to do with each other.
+    /// Completes the handover to `to`, and returns the change to report, or `None` if the same node leads again. `clocks` holds
+    /// the old and the new reference, unless their times are unrelated.
     pub fn over(
         self,
         to: u64,

@@ -1,4 +1,5 @@
-//! What a node knows of the leader's clock. Raft tells it who leads, and it may lead next, so it asks the leader alone.
+//! A node's estimate of the leader's clock. A node needs one because it may lead next. Raft tells it who leads, so it probes only
+//! the leader.
 
 use std::time::Duration;
 
@@ -7,41 +8,41 @@ use super::burst::{Burst, PROBES};
 use crate::sync::{ClockFilter, Estimate, Probe};
 use crate::wire::v1::TimeReply;
 
-/// The first bursts come quickly, so that a node that just started may soon lead.
+/// The first bursts follow each other quickly, so that a node that has just started is soon able to lead.
 const QUICK_BURSTS: u32 = 4;
 const QUICK_PAUSE: Duration = Duration::from_millis(150);
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The clock of one leader in one term. What is known outlives a lost connection, but not the term: a node that leads again may
-/// have followed another one in between.
+/// The estimate of one leader's clock in one term. It survives a lost connection but not a new term, because a node that leads
+/// again may have followed another leader in between.
 #[derive(Clone, Debug, Default)]
 pub struct LeaderClock {
     source: TimeSource,
     filter: ClockFilter,
     bursts: u32,
-    /// How often this machine had slept: what was measured before a sleep is worth nothing.
+    /// How often this machine has slept. A sleep invalidates all earlier measurements.
     sleeps: u64,
 }
 
 impl LeaderClock {
-    /// Until the leader has opened its leadership, which it does right after its election, it is asked again after this long.
+    /// The retry interval while the leader has not yet opened its term, which it does right after its election.
     pub const OPENING_PAUSE: Duration = Duration::from_millis(20);
-    /// After a miss, the next connection is tried after this long.
+    /// The delay before reconnecting after a missed reply.
     pub const RETRY_PAUSE: Duration = QUICK_PAUSE;
-    /// A reply that takes longer is worth nothing, and the connection neither.
+    /// The timeout for a reply. A slower reply is useless, and so is its connection.
     pub const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
-    /// Whose clock it is.
+    /// The leader whose clock is estimated.
     pub fn source(&self) -> TimeSource {
         self.source
     }
 
-    /// Bursts until now.
+    /// The number of bursts so far.
     pub fn bursts(&self) -> u32 {
         self.bursts
     }
 
-    /// Takes a burst to a leader.
+    /// Adds a burst of probes to a leader.
     pub fn observe(&mut self, burst: &Burst) {
         if self.source != burst.source() {
             self.forget();
@@ -51,12 +52,13 @@ impl LeaderClock {
         self.bursts = self.bursts.saturating_add(1);
     }
 
-    /// What was measured until now is worth nothing.
+    /// Discards all measurements.
     pub fn forget(&mut self) {
         *self = Self { sleeps: self.sleeps, ..Self::default() };
     }
 
-    /// This machine has slept so often. Forgets what was measured before the last sleep; true: there was one since the last call.
+    /// Reports how often this machine has slept. If that has changed since the last call, it discards all measurements and
+    /// returns true.
     pub fn slept(&mut self, sleeps: u64) -> bool {
         let slept = sleeps != std::mem::replace(&mut self.sleeps, sleeps);
         if slept {
@@ -65,12 +67,12 @@ impl LeaderClock {
         slept
     }
 
-    /// What is known, `None` before the first burst.
+    /// Returns the estimate at a raw reading, or `None` before the first burst.
     pub fn estimate(&self, raw_now_ns: i64) -> Option<Estimate> {
         self.filter.estimate(raw_now_ns)
     }
 
-    /// The next burst begins this long after the last one has ended.
+    /// The delay from the end of one burst to the start of the next.
     pub fn pause(&self) -> Duration {
         match self.bursts {
             0 => Duration::ZERO,
@@ -80,8 +82,8 @@ impl LeaderClock {
     }
 }
 
-/// A node's burst of probes to the leader. It ends at the first reply of a node that does not lead at that moment; what that
-/// node answered before, with its lease, counts.
+/// A node's burst of probes to the leader. It ends at the first reply in which the other node does not claim to lead. The earlier
+/// replies, made while that node held its lease, still count.
 #[derive(Debug, Default)]
 pub struct LeaderBurst {
     burst: Burst,
@@ -89,7 +91,7 @@ pub struct LeaderBurst {
 }
 
 impl LeaderBurst {
-    /// Takes an exchange; whether another one is to be made.
+    /// Adds an exchange, and returns whether to send another probe.
     pub fn take(&mut self, probe: Probe, reply: TimeReply) -> bool {
         if !reply.leads {
             return false;
@@ -99,7 +101,7 @@ impl LeaderBurst {
         self.made < PROBES
     }
 
-    /// What was measured; `None`: that node was not the reference at any of its replies.
+    /// Returns the burst, or `None` if the other node did not lead at any of its replies.
     pub fn measured(self) -> Option<Burst> {
         (self.made > 0).then_some(self.burst)
     }

@@ -3,10 +3,10 @@
 use super::burst::Burst;
 use crate::sync::{ClockFilter, MapId, Probe};
 
-/// Followers let an offset in over so long, and run no more than this much faster or slower meanwhile.
+/// Followers slew an offset out over `SLEWED_OVER_NS`, and change their rate by at most `SLEWED_PPB_MAX` to do so.
 const SLEWED_OVER_NS: i64 = 2_000_000_000;
 const SLEWED_PPB_MAX: i64 = 300_000;
-/// What an honest bound and an honest exchange may still disagree by.
+/// The tolerance by which a valid exchange may still disagree with a correct bound.
 const DISAGREE_NS: i64 = 1_000_000;
 
 /// One node's clock.
@@ -14,9 +14,9 @@ const DISAGREE_NS: i64 = 1_000_000;
 pub(super) struct MeasuredClock {
     filter: ClockFilter,
     map: MapId,
-    /// In which it was heard last.
+    /// The term of the node's last reply.
     term: u64,
-    /// How far off the leader's time it may have been when it was heard as a follower last, ns; 0: never since it led.
+    /// The error bound that the node last reported as a follower, ns, or 0 if its last reply was as the leader.
     followed_within_ns: i64,
 }
 
@@ -25,12 +25,12 @@ impl MeasuredClock {
         Self { filter: ClockFilter::with_envelopes(), map, term: 0, followed_within_ns: 0 }
     }
 
-    /// What is known of it.
+    /// The filter that estimates the node's clock.
     pub fn filter(&self) -> &ClockFilter {
         &self.filter
     }
 
-    /// Takes a burst to it. `leads`: it runs evenly from now on.
+    /// Adds a burst of probes to the node. If it `leads`, its clock runs at a constant rate from now on.
     pub fn observe(&mut self, burst: &Burst, leads: bool) {
         let last = &burst.last;
         let map = MapId::of(&burst.last);
@@ -43,14 +43,14 @@ impl MeasuredClock {
         self.followed_within_ns = if leads { 0 } else { last.error_bound_ns };
     }
 
-    /// How much faster or slower than its crystal it may have run since it was heard last, parts in 10^9. Followers draw near the
-    /// leader's time.
+    /// How far the node's rate may have differed from its crystal's since its last reply, parts in 10^9. Followers slew towards
+    /// the leader's time.
     fn slewed_ppb(&self, term: u64, leads: bool) -> i64 {
-        // A term has one leader. If nobody else can have led since then, it had no more to let in than it said.
+        // A term has one leader. If no other node can have led since the last reply, the node had no more to slew than its bound.
         let had_one_leader = term <= self.term.saturating_add(u64::from(leads));
         match (had_one_leader, leads) {
             (false, _) => SLEWED_PPB_MAX,
-            // So little that its drift is still learnt: it may lead next.
+            // It slews so little that its drift can still be learnt, which matters because it may lead next.
             (true, false) => 0,
             (true, true) => {
                 let within_ns = self.followed_within_ns.saturating_mul(1_000_000_000);
@@ -59,8 +59,8 @@ impl MeasuredClock {
         }
     }
 
-    /// An exchange bounds the offset strictly, by half its round trip. If what is believed lies outside of that, the
-    /// node's clock was not continued: it was restarted, and is not what it was.
+    /// Whether the probes contradict the estimate. An exchange bounds the offset strictly, by half of its round trip. If the
+    /// estimate lies outside that bound, the node's clock was restarted instead of continued.
     fn is_refuted_by(&self, probes: &[Probe]) -> bool {
         let Some(best) = probes.iter().min_by_key(|probe| probe.rtt_ns()) else { return false };
         let Some(estimate) = self.filter.estimate(best.back_ns) else { return false };

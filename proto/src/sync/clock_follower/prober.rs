@@ -1,5 +1,5 @@
-//! One connection of a listener to one node: how often the node is asked, how long its answer is waited for, and when a burst
-//! is complete.
+//! Schedules the probes on a listener's connection to one node: how often to probe, how long to wait for a reply, and when a
+//! burst is complete.
 
 use std::time::Duration;
 
@@ -8,74 +8,75 @@ use super::{LinkId, ProbePolicy};
 use crate::sync::Probe;
 use crate::wire::v1::TimeReply;
 
-/// A burst over a long path ends early rather than keep the music waiting; but with two probes, from the second of which
-/// the node sees how far away we are.
+/// On a slow path, a burst ends after this long so as not to delay playback. It still has at least two probes, because the node
+/// measures the round trip from the second one.
 const BURST_NS_MAX: i64 = 400_000_000;
-/// A node that is silent for so long, and for twice as long as it took last, is stopped or cut off.
+/// A node counts as stopped or unreachable if a reply takes longer than both this and twice the previous exchange.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(1500);
-/// How far away it is has to be found out first.
+/// The first reply gets longer, because the round trip is not known yet.
 const FIRST_REPLY_TIMEOUT: Duration = Duration::from_secs(5);
-/// The bursts after the first one with a new leader, all in its first half second.
+/// The number of quick bursts after the first one to a new leader. They all fall within its first half second.
 const QUICK_BURSTS: u32 = 3;
 const QUICK_PAUSE: Duration = Duration::from_millis(150);
-/// The same while the music waits for them: long enough for a busy machine to turn to something else.
+/// The pause between quick bursts while playback is waiting. It is long enough for a busy machine to switch to other work.
 const URGENT_PAUSE: Duration = Duration::from_millis(5);
-/// Then a burst a second for ten seconds, then one every other second, with a single probe in between.
+/// After the quick bursts, there is a burst every second for ten seconds. Then bursts alternate with single probes.
 const SETTLED_AFTER: u32 = 14;
 /// After half a minute on a quiet path the drift is known, and one burst in eight seconds is enough. Probes are most of what a
 /// listener costs a node.
 const STEADY_AFTER: u32 = 32;
 const STEADY_BURST_EVERY: u32 = 8;
 const LEADER_PAUSE: Duration = Duration::from_secs(1);
-/// Where round trips scatter, a burst this often: at first, and from then on.
+/// With high jitter, bursts are `EAGER_PAUSE` apart for the first `EAGER_FOR` bursts, and `EAGER_LATER_PAUSE` apart afterwards.
 const EAGER_PAUSE: Duration = Duration::from_millis(200);
 const EAGER_FOR: u32 = 200;
 const EAGER_LATER_PAUSE: Duration = Duration::from_millis(500);
-/// On a path that is at least so long, and scatters by so much, probes that wait for each other are too few.
+/// A path is poor if its round trip and its jitter both reach these values. Sequential probes give too few samples there.
 const POOR_RTT_NS_MIN: i64 = 15_000_000;
 const POOR_SCATTER_NS_MIN: i64 = 5_000_000;
-/// There a burst has two such probes, and then a train. Closer probes would only queue behind a slow one.
+/// On a poor path, a burst has two sequential probes and then a pipelined train. More closely spaced probes would only queue
+/// behind a slow one.
 const BEFORE_TRAIN: usize = 2;
 const TRAIN: Train = Train { probes: 22, spacing: Duration::from_millis(20) };
-/// Such a burst this often for a minute, then once a second.
+/// Bursts with a train are this far apart for a minute, and one second apart afterwards.
 const TRAIN_PAUSE: Duration = Duration::from_millis(500);
 const TRAINS_FOR: u32 = 120;
-/// The others stay warm at this rate.
+/// The pause between bursts to a follower, which keep its estimate warm.
 const WARM_PAUSE: Duration = Duration::from_secs(10);
-/// While nobody leads, each is asked this often whether it does now.
+/// While there is no leader, each node is asked this often whether it leads.
 const SEARCH_PAUSE: Duration = Duration::from_millis(100);
-/// A node that can't be reached is tried again after so long.
+/// The delay before retrying an unreachable node.
 const AWAY_PAUSE: Duration = Duration::from_secs(2);
 
-/// Probes that leave at even intervals, without waiting for replies.
+/// Probes that are sent at even intervals, without waiting for replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Train {
-    /// How many.
+    /// The number of probes.
     pub probes: usize,
-    /// From one to the next.
+    /// The interval between two probes.
     pub spacing: Duration,
 }
 
-/// Asks one node, over one connection: a new connection begins with a new one.
+/// The probe schedule of one connection to one node. Each new connection needs a new `Prober`.
 #[derive(Clone, Debug)]
 pub struct Prober {
     link: LinkId,
-    /// Bursts in a row to the leader.
+    /// The number of consecutive bursts during which this node was the leader.
     led_for: u32,
-    /// Exchanges of this burst: how many it is to have, and how many it has.
+    /// The planned and the completed number of exchanges in this burst.
     wanted: usize,
     made: usize,
     began_ns: i64,
     reply_timeout: Duration,
     burst: Burst,
-    /// The last burst found the path long and uneven.
+    /// Whether the last burst found a long round trip and high jitter.
     is_poor: bool,
-    /// This burst ends with a train.
+    /// Whether this burst ends with a train.
     has_train: bool,
 }
 
 impl Prober {
-    /// For a new connection of this link.
+    /// Creates a prober for a new connection of this link.
     pub fn new(link: LinkId) -> Self {
         Self {
             link,
@@ -90,13 +91,13 @@ impl Prober {
         }
     }
 
-    /// After a miss, the next connection is tried after this long. Callers shorten it by chance, so that listeners who lost
-    /// the same node don't come back in step.
+    /// Returns the delay before reconnecting after a missed reply. Callers shorten it by a random amount, so that listeners who
+    /// lost the same node do not all reconnect at once.
     pub fn retry_pause(policy: ProbePolicy) -> Duration {
         if policy.leader.is_none() { SEARCH_PAUSE } else { AWAY_PAUSE }
     }
 
-    /// Begins a burst at a raw reading. The next one is due this long after it, unless the policy change.
+    /// Begins a burst at a raw reading. Returns the time from then until the next burst is due, unless the policy changes.
     pub fn begin(&mut self, policy: ProbePolicy, raw_now_ns: i64) -> Duration {
         let leads = policy.leader == Some(self.link);
         self.led_for = if leads { self.led_for.saturating_add(1) } else { 0 };
@@ -123,24 +124,24 @@ impl Prober {
         pause
     }
 
-    /// Whether the next probe is sent as soon as the last reply came. The first one of a burst has waited for us, so the node
-    /// can't take a round trip from it.
+    /// Whether the next probe is sent as soon as the previous reply arrives. The first probe of a burst follows a pause, so the
+    /// node cannot measure a round trip from it.
     pub fn is_immediate(&self) -> bool {
         self.made > 0
     }
 
-    /// The train that the rest of this burst is, if it is one.
+    /// Returns the rest of this burst as a train, if it is to be sent as one.
     pub fn train(&self) -> Option<Train> {
         let probes = self.wanted.saturating_sub(self.made);
         (self.has_train && self.made >= BEFORE_TRAIN).then_some(Train { probes, ..TRAIN })
     }
 
-    /// How long a reply is waited for.
+    /// The timeout for the next reply.
     pub fn reply_timeout(&self) -> Duration {
         self.reply_timeout
     }
 
-    /// Takes an exchange; `Some`: the burst is complete.
+    /// Adds an exchange, and returns the burst if it is complete.
     pub fn take(&mut self, probe: Probe, reply: TimeReply) -> Option<Burst> {
         let took_ns = u64::try_from(probe.back_ns - probe.sent_ns).unwrap_or(0);
         self.reply_timeout = REPLY_TIMEOUT.max(2 * Duration::from_nanos(took_ns));
@@ -157,8 +158,8 @@ impl Prober {
         Some(std::mem::take(&mut self.burst))
     }
 
-    /// The machine slept, in which the raw clock stands still: what was asked before is older than it looks. The burst
-    /// begins anew.
+    /// Restarts the burst after the machine has slept. The raw clock stops during sleep, so earlier probes are older than they
+    /// appear.
     pub fn forget(&mut self) {
         self.burst = Burst::default();
         self.made = 0;

@@ -1,17 +1,17 @@
-//! From what is known of the reference to the time that a player plays by: when it is published first, and when it may step.
+//! Turns the estimate of the reference into the published time. It decides when to publish first, and when the time may step.
 
 use crate::sync::slew::{Holdover, STEP_NS, Steered};
 use crate::sync::{Estimate, SharedMap};
 
-/// Nothing is published before the clock is known this well, or a new leader's quick bursts are over.
+/// Nothing is published until the error bound is this small, or a new leader's quick bursts are over.
 const FIRST_BOUND_NS_MAX: i64 = 1_000_000;
 const FIRST_BURSTS_MAX: u32 = 4;
-/// For so long after the first publication a coarse first estimate is put right at once: one small jump at the start beats
-/// half a minute of echo.
+/// For this long after the first publication, a coarse first estimate is corrected by a step. One small jump at the start is
+/// better than half a minute of echo.
 const SETTLING_NS: i64 = 5_000_000_000;
 const SETTLING_STEP_NS: i64 = 1_000_000;
 
-/// Publishes one reference after another as one time.
+/// Publishes successive references as one continuous time.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Publisher {
     holdover: Holdover,
@@ -20,8 +20,8 @@ pub(super) struct Publisher {
 }
 
 impl Publisher {
-    /// Moves on what is published, toward what is known of the reference in `epoch` after so many bursts to it. `None`: too
-    /// little is known yet. Without `sounding` nobody hears a step.
+    /// Steers the published time towards the estimate of the reference, which belongs to `epoch` and has had `bursts` bursts.
+    /// Returns `None` while the first estimate is too coarse. The time may step unless audio is `sounding`.
     pub fn publish(
         &mut self,
         raw_now_ns: i64,
@@ -37,19 +37,19 @@ impl Publisher {
         let is_settling = raw_now_ns - first_ns < SETTLING_NS;
         let off_ns = self.off_ns(raw_now_ns, &estimate.map);
         let was_coarse = is_settling && off_ns > SETTLING_STEP_NS.max(estimate.bound_ns());
-        // An estimate from a few probes that were held up may be as far off itself.
+        // An estimate from a few delayed probes may itself be that far off.
         let is_wrong = off_ns > STEP_NS.max(estimate.sigma_ns.saturating_mul(3));
         let may_step = epoch != self.epoch || !sounding || was_coarse || is_wrong;
         self.epoch = epoch;
         Some(self.holdover.steer(raw_now_ns, &estimate.map, may_step))
     }
 
-    /// Whether anything was published.
+    /// Whether a time has been published.
     pub fn has_begun(&self) -> bool {
         self.first_ns.is_some()
     }
 
-    /// How far what is published is from an estimate, ns.
+    /// The absolute difference between the published time and an estimate, ns.
     fn off_ns(&self, raw_now_ns: i64, estimate: &SharedMap) -> i64 {
         self.holdover.published().map_or(0, |published| {
             estimate.at(raw_now_ns).since(published.at(raw_now_ns)).as_nanos().saturating_abs()

@@ -1,4 +1,4 @@
-//! Whose time counts, told by what the links might bring.
+//! Tests of the clock follower and the prober with scripted bursts.
 
 use super::*;
 use crate::sync::Probe;
@@ -8,7 +8,7 @@ use crate::wire::v1::TimeReply;
 const MILLI: i64 = 1_000_000;
 const SECOND: i64 = 1000 * MILLI;
 
-/// A clock that is ahead by so much.
+/// A true clock that is ahead by `offset_ns`.
 fn truth(offset_ns: i64) -> SharedMap {
     SharedMap { raw_ns: 0, shared: SharedTime(1 << 45) + Flicks::from_nanos(offset_ns), drift: 0.0 }
 }
@@ -22,7 +22,7 @@ fn link(node: u64) -> LinkId {
     LinkId(node as usize)
 }
 
-/// A listener, and what it plays by.
+/// A simulated listener and its published time.
 struct Listener {
     follower: ClockFollower,
     raw_ns: i64,
@@ -47,17 +47,17 @@ impl Listener {
         self.published = published.or(self.published);
     }
 
-    /// A burst to a node that leads.
+    /// Delivers a burst from a leader.
     fn hears(&mut self, source: TimeSource, clock: &SharedMap) {
         self.takes(TimeReply { leads: true, ..reply(source) }, 8, MILLI / 10, clock);
     }
 
-    /// A burst to a node that does not.
+    /// Delivers a burst from a follower.
     fn hears_follower(&mut self, source: TimeSource, clock: &SharedMap) {
         self.takes(reply(source), 8, MILLI / 10, clock);
     }
 
-    /// So many probes, each of which took so long.
+    /// Delivers a burst of `probes` probes, each with the round trip `rtt_ns`.
     fn takes(&mut self, last: TimeReply, probes: i64, rtt_ns: i64, clock: &SharedMap) {
         let probe = |back_ns: i64| Probe {
             sent_ns: back_ns - rtt_ns,
@@ -77,7 +77,7 @@ impl Listener {
         self.publishes();
     }
 
-    /// Listens for longer than first estimates are put right at once.
+    /// Starts playback, and waits out the settling period in which a coarse estimate is corrected by a step.
     fn listens_for_long(&mut self) {
         (self.sounding, self.raw_ns) = (true, self.raw_ns + 6 * SECOND);
         self.publishes();
@@ -87,7 +87,7 @@ impl Listener {
         self.published.expect("it is published")
     }
 
-    /// Shared time as published minus as `clock` has it, ns.
+    /// The published time minus the time of `clock`, ns.
     fn off_by(&self, clock: &SharedMap) -> i64 {
         self.published().map.at(self.raw_ns).since(clock.at(self.raw_ns)).as_nanos()
     }
@@ -117,12 +117,12 @@ fn a_lost_leader_is_held_over_and_the_next_one_let_in_without_a_step() {
     listener.misses(1);
     assert!(listener.off_by(&truth(0)).abs() < 50_000);
     listener.raw_ns += SECOND;
-    // Two milliseconds apart: let in at 200 ppm, so next to nothing of it shows yet.
+    // The new leader is 2 ms ahead. At a slew rate of 200 ppm, almost none of that shows yet.
     (0..4).for_each(|_| listener.hears(source(2, 2, 1), &truth(2 * MILLI)));
     assert!(listener.off_by(&truth(0)).abs() < 100_000);
     let bound_ns = listener.published().bound_ns;
     assert!(bound_ns > 1_500_000, "the bound must own up to it: {bound_ns}");
-    // Told once, and what was measured of it.
+    // Each change is reported once, and the handover carries its measurements.
     let [first, lost, next, handed_over] = listener.changes[..] else {
         panic!("{:?}", listener.changes)
     };
@@ -135,7 +135,7 @@ fn a_lost_leader_is_held_over_and_the_next_one_let_in_without_a_step() {
     };
     assert_eq!(silent_ns, 7 * SECOND);
     assert!((moved.phase_ns - 2 * MILLI).abs() < 50_000, "{moved:?}");
-    // What the old one's clock says once it is back changes nothing.
+    // The old leader's clock is ignored when it returns as a follower.
     listener.hears_follower(source(1, 2, 1), &truth(900 * MILLI));
     assert!(listener.off_by(&truth(0)).abs() < 100_000);
 }
@@ -174,7 +174,7 @@ fn only_a_good_measurement_proves_that_the_time_is_far_off() {
     let mut listener = Listener::new();
     listener.hears(source(1, 1, 1), &truth(0));
     listener.listens_for_long();
-    // The first probes to the next leader were held up on their way there.
+    // The first probes to the next leader were delayed on the outbound path.
     let leads = TimeReply { leads: true, ..reply(source(2, 2, 1)) };
     (0..2).for_each(|_| listener.takes(leads.clone(), 1, 240 * MILLI, &truth(115 * MILLI)));
     assert!(listener.off_by(&truth(0)).abs() < 50_000);
@@ -188,7 +188,7 @@ fn a_new_epoch_steps_even_while_something_sounds() {
     let mut listener = Listener::new();
     listener.hears(source(1, 1, 1), &truth(0));
     listener.listens_for_long();
-    // Not on the word of a single probe.
+    // A single probe is not enough.
     let last = TimeReply { leads: true, ..reply(source(2, 2, 2)) };
     listener.takes(last, 1, MILLI / 10, &truth(70 * MILLI));
     assert_eq!(listener.published().source.epoch, 1);
@@ -226,8 +226,8 @@ fn a_node_that_leads_again_with_another_map_is_measured_anew() {
         |term, set_raw_ns| TimeReply { leads: true, set_raw_ns, ..reply(source(1, term, 1)) };
     (0..4).for_each(|_| listener.takes(leads(1, 5), 8, 2 * MILLI, &truth(0)));
     listener.listens_for_long();
-    // It started again, took the voters' time, and leads the same epoch: 4 ms ahead of where it was, which exchanges that take
-    // 20 ms can't refute.
+    // The node restarted, took the voters' time, and leads the same epoch. Its clock is now 4 ms ahead, which exchanges of 20 ms
+    // cannot detect.
     let ahead = truth(4 * MILLI);
     for _ in 0..4 {
         listener.takes(leads(2, 9), 8, 20 * MILLI, &ahead);
@@ -243,12 +243,12 @@ fn a_node_that_leads_again_with_another_map_is_measured_anew() {
 #[test]
 fn a_follower_that_drew_near_another_leader_is_not_believed_to_run_evenly() {
     let mut listener = Listener::new();
-    // Known well for a minute, as a follower.
+    // The node is measured for a minute as a follower.
     for _ in 0..6 {
         listener.hears_follower(source(2, 1, 1), &truth(0));
         listener.raw_ns += 10 * SECOND;
     }
-    // Somebody else led in between. It came a millisecond nearer to that one's time, and leads next.
+    // Another node leads in between. This one slews a millisecond towards that leader's time, and then leads.
     listener.hears_follower(source(2, 2, 1), &truth(MILLI));
     listener.raw_ns += SECOND;
     for _ in 0..2 {
@@ -286,7 +286,7 @@ fn a_leader_with_two_addresses_is_lost_with_the_one_that_is_asked() {
     assert_eq!(follower.policy().leader, Some(LinkId(1)));
 }
 
-/// Bursts of a link to the leader: how many probes each has, and how long after it began the next one is due, ms.
+/// For each burst to the leader, returns its number of probes and the time from its start until the next burst, ms.
 fn paces(eager: bool, bursts: usize) -> Vec<(usize, u128)> {
     let policy = ProbePolicy { leader: Some(link(1)), eager, urgent: false };
     let mut prober = Prober::new(link(1));

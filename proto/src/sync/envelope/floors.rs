@@ -1,30 +1,31 @@
-//! The least delays of both ways, from several of the quickest exchanges and not from the quickest one alone.
+//! Estimates the minimum delay in each direction from several of the fastest exchanges, not only from the fastest one.
 //!
-//! A real path has no hard floor. A probe that met no queue still waits until a processor wakes for it, now 50 µs and now 300. Then
-//! the quickest one was mostly lucky, and those just above it say as much as it does.
+//! A real path has no hard floor. A probe that meets no queue still waits for a CPU to wake up, which takes sometimes 50 µs and
+//! sometimes 300. The fastest exchange is then mostly luck, and those just above it are equally informative.
 
 use super::{LOWEST, STAMP_NS};
 
-/// So many points count at most, and no more than one in so many.
+/// The limits on the number of points that are used: an absolute one, and a fraction of all points.
 const COUNTED_MAX: usize = 48;
 const COUNTED_ONE_IN: usize = 4;
-/// A point counts e times less than one that lies lower by so many spacings, or by a slow wake-up if that is less: ns.
+/// The scale of the soft minimum. A point has e times less weight than one that is lower by `SOFT_SPACINGS` spacings, or by the
+/// duration of a slow wake-up (`SOFT_NS_MAX`) if that is less.
 const SOFT_SPACINGS: f64 = 6.0;
 const SOFT_NS_MAX: f64 = 150_000.0;
 
-/// Seconds and nanoseconds from the base line.
+/// Seconds since the base, and nanoseconds from the base line.
 type Point = (f64, f64);
 
 /// The floor below the receipts, and that above the replies.
 pub(super) struct Floors {
     out: Floor,
-    /// Upside down.
+    /// Negated, so that it is also a lower bound.
     back: Floor,
     soft_ns: f64,
 }
 
 impl Floors {
-    /// Good for slopes near this one, ns/s.
+    /// Selects the lowest points for `slope`, in ns/s. The result is valid for slopes near it.
     pub fn of(
         out: impl Iterator<Item = Point>,
         back: impl Iterator<Item = Point>,
@@ -36,16 +37,16 @@ impl Floors {
         Self { out, back, soft_ns: (SOFT_SPACINGS * spacing_ns).clamp(STAMP_NS, SOFT_NS_MAX) }
     }
 
-    /// Where both floors lie at the base if they have that slope: ns.
+    /// Returns the intercepts of both floors at this slope, ns.
     pub fn levels(&self, slope: f64) -> (f64, f64) {
         (self.out.level(slope, self.soft_ns), -self.back.level(-slope, self.soft_ns))
     }
 }
 
-/// The lowest points of one way.
+/// The lowest points of one direction.
 struct Floor {
     lowest: Vec<Point>,
-    /// How far one lies above the next lower one, on average.
+    /// The mean vertical distance between successive points.
     spacing_ns: f64,
 }
 
@@ -67,7 +68,7 @@ impl Floor {
     }
 }
 
-/// A minimum to which values within about `soft` of the least one add their share (log-sum-exp).
+/// A smooth minimum (log-sum-exp), to which all values within about `soft` of the smallest one contribute.
 fn soft_minimum(values: impl Iterator<Item = f64> + Clone, soft: f64) -> f64 {
     let least = values.clone().fold(f64::INFINITY, f64::min);
     least - soft * values.map(|value| ((least - value) / soft).exp()).sum::<f64>().ln()

@@ -1,14 +1,14 @@
 use super::*;
 use crate::time::SharedTime;
 
-/// In 0..1, without an order.
+/// Returns a pseudo-random number in 0..1.
 fn dice(n: u64) -> f64 {
     let mixed = (n ^ 0x51_7C_C1).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     let mixed = (mixed ^ mixed >> 31).wrapping_mul(0x94D0_49BB_1331_11EB);
     (mixed >> 11) as f64 / (1u64 << 53) as f64
 }
 
-/// A path of 20 ms each way, give or take 10, to a clock that is fast by `ppm` and ahead by 7 s.
+/// Probes over a path of 20 ± 10 ms each way, to a clock that is fast by `ppm` and ahead by 7 s.
 fn probes(ppm: f64, every_ns: i64, count: u64, seed: u64) -> Vec<Probe> {
     let shared = |true_ns: i64| {
         let ns = 7_000_000_000.0 + true_ns as f64 * (1.0 + ppm * 1e-6);
@@ -50,7 +50,7 @@ fn a_path_that_scatters_by_20_ms_is_seen_through_to_a_tenth_of_one() {
     assert!(within >= 190 && worst < 300e3, "{within} of 200, worst {worst} ns");
 }
 
-/// The root mean square of the error after so many exchanges, ns, and the share of errors within two sigmas.
+/// The root mean square of the error after `count` exchanges, ns, and the share of errors within two sigmas.
 fn error_after(count: u64, ppm: f64) -> (f64, f64) {
     let mut squares = 0.0;
     let mut within = 0.0;
@@ -94,7 +94,7 @@ fn slow_wake_ups_blur_the_floor_and_the_line_is_still_good() {
         let map = envelope.fit().expect("there is enough").map;
         squares += ((map.shared.as_nanos() - 7_000_000_000 - map.raw_ns) as f64).powi(2) / 200.0;
     }
-    // The quickest exchanges alone give 63 µs.
+    // Using only the fastest exchanges gives 63 µs.
     assert!(squares.sqrt() < 58e3, "{} ns", squares.sqrt());
 }
 

@@ -1,8 +1,8 @@
-//! Paths with delays, and what is made of them.
+//! Tests of the clock filter on simulated network paths.
 
 use super::*;
 
-/// A path with exponentially distributed delays, the same every time.
+/// A path with exponentially distributed delays from a fixed seed.
 struct Path {
     seed: u64,
     base_ns: i64,
@@ -41,8 +41,8 @@ impl Path {
         probes
     }
 
-    /// Errors just before each next burst, after `warm` bursts; asserts that none exceeded
-    /// its stated bound.
+    /// Returns the sorted errors just before each next burst, without the first `warm` bursts. Asserts that no error exceeds its
+    /// stated bound.
     fn errors_ns(&mut self, warm: i64) -> Vec<i64> {
         let mut filter = ClockFilter::default();
         let mut errors = Vec::new();
@@ -79,7 +79,7 @@ fn a_jittery_path_is_known_within_a_millisecond() {
     assert!(errors[errors.len() / 2] < 300_000, "{errors:?}");
 }
 
-/// A sample that is as far off as it may be, and then a clock that was slewed as fast as it may.
+/// The bound must cover a worst-case sample error followed by slewing at the maximum rate.
 #[test]
 fn what_a_slewed_clock_did_adds_to_what_the_samples_were_off_by() {
     let mut path = Path::new(100_000, 10_000.0, 0.0);
@@ -122,7 +122,7 @@ fn a_rate_that_changes_is_covered_if_that_is_said() {
     let (untold, told) = errors.split_at(10);
     assert!(told.iter().all(|(error, bound)| error <= bound), "{told:?}");
     assert!(told[9].0 < 20_000, "{told:?}");
-    // What this is for.
+    // Without `loosen`, the bound is violated.
     assert!(untold.iter().any(|(error, bound)| error > bound), "{untold:?}");
 }
 

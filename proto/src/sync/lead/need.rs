@@ -1,47 +1,47 @@
-//! What one listener needs, by its reports.
+//! Tracks the lead time that one listener needs, from its reports.
 
 use crate::wire::v1::ListenerReport;
 
-/// From the stamp of a change to when a listener can have it sound.
+/// The time from the stamp of a change until a listener can play it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Need {
-    /// The most that it reported lately, nanoseconds.
+    /// The largest need that the listener has reported recently, nanoseconds.
     pub ns: i64,
-    /// It is late more often than one time in twenty, though it gets what it asked for.
+    /// Whether the listener is late for more than one change in twenty, although it gets the lead time that it asked for.
     pub is_unsteady: bool,
 }
 
-/// The reports of one listener, in sum: a longer need counts at once, and a shorter one over a minute.
+/// A summary of one listener's reports. An increase of the need applies at once, and a decrease is spread over a minute.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Reported {
     need_ns: Option<i64>,
-    /// By how much the need falls in a second until it is as reported.
+    /// How much the need falls per second until it reaches the reported value.
     fall_ns: i64,
-    /// Changes that the listener has counted.
+    /// The number of changes in the listener's last report.
     counted: u64,
-    /// Changes of late, and how often one of them took longer than was to be expected.
+    /// The number of recent changes, and how many of them took longer than expected.
     changes: u64,
     surprises: u64,
 }
 
 const FALLS_OVER_SECS: i64 = 60;
 const SECOND_NS: i64 = 1_000_000_000;
-/// Nobody waits for longer needs: see [`super::Audience::lead`].
+/// The lead time never exceeds this: see [`super::Audience::lead`].
 const NEED_NS_MAX: i64 = 3 * SECOND_NS;
-/// What a listener may be late by and still be called in time: the margin of the lead.
+/// A listener that is late by no more than the lead time's margin still counts as on time.
 const SURPRISE_NS: i64 = super::MARGIN_NS;
-/// So many surprises are a habit.
+/// A listener with fewer late changes than this is never considered unsteady.
 const SURPRISES_MIN: u64 = 3;
 const CHANGES_PER_SURPRISE: u64 = 20;
-/// What is older than so many changes counts half.
+/// Both counts are halved when the number of changes exceeds this.
 const CHANGES_KEPT: u64 = 100;
 
 impl Reported {
-    /// Takes a report that comes `since_ns` after the one before it.
+    /// Adds a report that arrived `since_ns` after the previous one.
     pub fn take(&mut self, report: &ListenerReport, since_ns: i64) {
         let changes = report.changes.checked_sub(self.counted).unwrap_or(report.changes);
         self.counted = report.changes;
-        // It has no sound just now, which says nothing of what it will need.
+        // A listener without audio at the moment reports no need. That says nothing about its future need.
         let Some(latest_ns) = report.need_ns.map(|ns| ns.clamp(0, NEED_NS_MAX)) else { return };
         let Some(before_ns) = self.need_ns else {
             self.need_ns = Some(latest_ns);
@@ -61,7 +61,7 @@ impl Reported {
         }
     }
 
-    /// What it needs; `None`: it never said.
+    /// Returns the listener's need, or `None` if it has never reported one.
     pub fn need(&self) -> Option<Need> {
         let is_habit = self.surprises >= SURPRISES_MIN;
         let is_unsteady = is_habit && self.surprises * CHANGES_PER_SURPRISE > self.changes;

@@ -1,24 +1,22 @@
-//! When a device's frames sound.
+//! Estimates when an output device plays each frame.
 
-/// When the frames of an output device sound, by the raw clock: a line that follows its time
-/// stamps.
+/// A line, fitted to an output device's timestamps, that maps frames to the raw clock time at which they are heard.
 ///
-/// A two-state Kalman filter (offset, drift) that does not trust its input. Stamps are noisy by
-/// about ±12 µs on a good card. Where the pointer moves in steps they are *late* by up to a step
-/// whenever the callback ran late, by milliseconds on a busy machine, but never early. So
-/// innovations are weighed by their own measured spread and clipped by it, those that are late
-/// more than those that are early.
+/// This is a two-state Kalman filter (offset and drift) that is robust against outliers. On a good card, the noise of the stamps
+/// is about ±12 µs. If the hardware pointer moves in steps, a late callback makes its stamp *late* by up to one step, which is
+/// milliseconds on a busy machine. Such a stamp is never early. So innovations are weighted and clipped by their own measured
+/// spread, and late ones are clipped harder than early ones.
 ///
-/// Some sound systems move their pointer by a whole period at a time, so that stamps are late by up to that, most of them. Such
-/// stamps are told by how often they jump; then only the earliest one of many counts.
+/// Some sound systems move the pointer by a whole period at a time, so that most stamps are late by up to a period. Such *coarse*
+/// stamps are recognized by how often they jump, and only the earliest of each window of them is used.
 #[derive(Clone, Debug)]
 pub struct DeviceClock {
     nominal_ns: f64,
     settle: u32,
     to_drop: u32,
-    /// The stamp that was dropped last, once the device's buffer is full: (frame, ns).
+    /// The last stamp that was dropped after the device's buffer had filled.
     dropped: Option<(u64, i64)>,
-    /// The first stamps, from which the line is anchored: (frame, ns).
+    /// The first stamps, from which the line is anchored.
     first: [(u64, i64); COARSE_ANCHOR_STAMPS],
     taken: u32,
     base_frame: u64,
@@ -26,27 +24,26 @@ pub struct DeviceClock {
     last_frame: u64,
     /// Offset from the nominal line through the base, at `last_frame`, ns.
     offset_ns: f64,
-    /// How much longer than nominal a frame lasts, as a ratio. Survives a restart: it is the
-    /// crystal's.
+    /// How much longer than nominal a frame lasts, as a ratio. It survives a restart, because it is a property of the crystal.
     drift: f64,
     /// Covariance of (offset, drift).
     p: [[f64; 2]; 2],
     /// Smoothed square of the clipped innovations, ns².
     spread: f64,
-    /// Which of the latest stamps lay far off the line: one bit each.
+    /// One bit for each recent stamp, set if it was far from the line.
     strange: u16,
-    /// How late the last stamp was against the nominal line through the base, and which of the latest stamps jumped from the one
-    /// before: one bit each.
+    /// How late the last stamp was relative to the nominal line through the base. `jumps` has one bit for each recent stamp, set
+    /// if it jumped relative to the previous one.
     last_late_ns: Option<f64>,
     jumps: u64,
     coarse: Option<Window>,
-    /// The stamps in a row that were clipped as late.
+    /// The current run of stamps that were clipped as late.
     late: Window,
-    /// The stamps in a row that were clearly off the line, but not strange.
+    /// The current run of stamps that were clearly off the line, but by less than `STRANGE_NS`.
     shifted: Window,
 }
 
-/// Stamps of which the earliest one counts.
+/// A run of stamps, with its earliest and latest innovation. The filter uses the earliest.
 #[derive(Clone, Copy, Debug)]
 struct Window {
     taken: u32,
@@ -58,48 +55,49 @@ impl Window {
     const EMPTY: Self = Self { taken: 0, earliest_ns: f64::INFINITY, latest_ns: f64::NEG_INFINITY };
 }
 
-/// A first guess of how noisy stamps are, and the least that is assumed.
+/// The initial and the minimum standard deviation of the stamps.
 const STAMP_SIGMA_NS: f64 = 30e3;
 const STAMP_SIGMA_MIN_NS: f64 = 2e3;
-/// In sigmas, where innovations are clipped. From 1.5 on, many late stamps would widen the spread
-/// that clips them, without end.
+/// The limits at which innovations are clipped, in sigmas. With a limit of 1.5 or more, frequent late stamps would widen the
+/// spread that clips them without bound.
 const CLIP_LATE: f64 = 1.0;
 const CLIP_EARLY: f64 = 4.0;
 /// Crystals are within ±100 ppm, most within ±30.
 const DRIFT_SIGMA: f64 = 60e-6;
-/// How fast offset (ns/√s) and drift (1/√s) wander; the drift's is that of a crystal that warms up.
+/// The random walk of the offset (ns/√s) and of the drift (1/√s). The drift's value is that of a crystal that is warming up.
 const OFFSET_WANDER_NS: f64 = 200.0;
 const DRIFT_WANDER: f64 = 1e-8;
-/// A device fills its buffer in so many callbacks, before it runs. Their stamps agree with each other, right or wrong.
+/// A device fills its buffer in this many callbacks before it starts. Their stamps agree with each other even if they are wrong.
 const FILLING_STAMPS: u32 = 2;
-/// Two later stamps in a row that are this close to one line are right: the device has settled.
+/// If two consecutive stamps after those fit one line this closely, they are correct and the device has settled.
 const AGREE_NS: f64 = 50e3;
-/// Of a few stamps the earliest is least likely to be wrong.
+/// The line is anchored at the earliest of this many stamps, which is the least likely to be wrong.
 const ANCHOR_STAMPS: usize = 3;
-/// The same where stamps are coarse.
+/// The number of stamps for the anchor if stamps are coarse.
 const COARSE_ANCHOR_STAMPS: usize = 16;
-/// If all but one of eight stamps lie this far off, the device moved: frames were lost, or it stood
-/// still. Where stamps are often late, of sixteen.
+/// If at least seven of the last eight stamps are this far off, there was a discontinuity: the device lost frames or stalled. If
+/// stamps are often late, it takes fifteen of sixteen.
 const STRANGE_NS: f64 = 2e6;
 const STRANGE_STAMPS: u32 = 8;
-/// Two stamps that differ by more than this jump. So many jumps among the last 64 stamps are none of a good card, and with so many
-/// stamps are coarse.
+/// A stamp jumps if its lateness differs from the previous one's by more than `JUMP_NS`. Among the last 64 stamps,
+/// `RESTLESS_JUMPS` jumps are more than a good card has, and `COARSE_JUMPS` jumps mean that the stamps are coarse.
 const JUMP_NS: f64 = 1e6;
 const RESTLESS_JUMPS: u32 = 5;
 const COARSE_JUMPS: u32 = 16;
-/// With a spread above this a line has followed stamps that it should not have.
+/// A spread above this means that the line has followed bad stamps.
 const MISLED_NS: f64 = 200e3;
-/// Coarse stamps of which the earliest one counts.
+/// The number of coarse stamps in a window, of which the earliest is used.
 const WINDOW_STAMPS: u32 = 32;
-/// So many late stamps in a row are no late callbacks: the line is early.
+/// This many consecutive late stamps cannot be explained by late callbacks, so the line itself is early.
 const LATE_STAMPS: u32 = 48;
-/// So many stamps in a row that are this far off, and within half of that of each other, show a shift of the reported delay.
+/// The reported delay has shifted if this many consecutive stamps are off by at least `SHIFTED_NS`, and are within half of that
+/// of each other.
 const SHIFTED_STAMPS: u32 = 16;
 const SHIFTED_NS: f64 = 800e3;
 
 impl DeviceClock {
-    /// For a device with `rate` frames a second whose first `settle` stamps after a start or an
-    /// underrun may be wrong; 0: for one whose stamps are exact.
+    /// Creates a clock for a device with `rate` frames per second, whose first `settle` stamps after a start or an underrun may
+    /// be wrong. Pass 0 for a device whose stamps are exact.
     pub fn new(rate: u32, settle: u32) -> Self {
         Self {
             nominal_ns: 1e9 / f64::from(rate),
@@ -124,7 +122,7 @@ impl DeviceClock {
         }
     }
 
-    /// Frames no longer follow the line (an underrun): anchor anew, and keep the drift.
+    /// Discards the line after a discontinuity such as an underrun. The next stamps anchor a new one, and the drift is kept.
     pub fn restart(&mut self) {
         self.to_drop = self.settle;
         self.dropped = None;
@@ -136,28 +134,28 @@ impl DeviceClock {
         self.coarse = self.coarse.map(|_| Window::EMPTY);
     }
 
-    /// Whether stamps come in steps of milliseconds, so that the line is known to no better than a fraction of those.
+    /// Whether stamps move in steps of milliseconds, so that the line is only accurate to a fraction of a step.
     pub fn is_coarse(&self) -> bool {
         self.coarse.is_some()
     }
 
-    /// How far stamps are off the line, as a rule: ns.
+    /// The typical deviation of the stamps from the line, ns.
     pub fn stamp_sigma_ns(&self) -> f64 {
         self.noise().sqrt()
     }
 
-    /// Whether there is a line.
+    /// Whether enough stamps have arrived to anchor the line.
     pub fn ready(&self) -> bool {
         self.taken as usize >= self.anchor_stamps()
     }
 
-    /// By how much the device runs faster than the raw clock, ppm.
+    /// How much faster the device runs than the raw clock, ppm.
     pub fn fast_ppm(&self) -> f64 {
         -self.drift * 1e6
     }
 
-    /// Takes a stamp: `frame` sounds at `raw_ns`. Returns false if the device moved off its line,
-    /// which begins anew.
+    /// Adds a stamp, which says that `frame` is heard at `raw_ns`. Returns false if it detected a discontinuity and restarted the
+    /// line.
     pub fn observe(&mut self, frame: u64, raw_ns: i64) -> bool {
         if self.to_drop > 0 {
             self.observe_early(frame, raw_ns);
@@ -186,7 +184,8 @@ impl DeviceClock {
         !moved
     }
 
-    /// Takes one of the first stamps. It is dropped, unless it shows that the device has settled: somebody waits for the sound.
+    /// Handles one of the first stamps. It is dropped, unless it shows that the device has already settled. The line is then
+    /// anchored early, because a listener is waiting for playback to start.
     fn observe_early(&mut self, frame: u64, raw_ns: i64) {
         self.to_drop -= 1;
         if self.settle - self.to_drop <= FILLING_STAMPS || self.is_coarse() {
@@ -202,7 +201,7 @@ impl DeviceClock {
         }
     }
 
-    /// Whether the device moved.
+    /// Filters one innovation while stamps are not coarse. Returns whether there was a discontinuity.
     fn observe_fine(&mut self, innovation: f64) -> bool {
         self.strange = self.strange << 1 | u16::from(innovation.abs() > STRANGE_NS);
         let is_restless = self.jumps.count_ones() >= RESTLESS_JUMPS;
@@ -220,8 +219,8 @@ impl DeviceClock {
         false
     }
 
-    /// Moves the line to stamps that agree on a shift, and returns by how much. A sound server revises its delay faster than a
-    /// crystal drifts, and the error would grow until it counts as a move.
+    /// Moves the line to stamps that agree on a shift, and returns the size of the move. A sound server revises its delay faster
+    /// than a crystal drifts, so without this the error would grow until it counted as a discontinuity.
     fn follow_shift(&mut self, innovation: f64) -> f64 {
         let Window { taken, earliest_ns, latest_ns } =
             std::mem::replace(&mut self.shifted, Window::EMPTY);
@@ -241,8 +240,8 @@ impl DeviceClock {
         earliest_ns
     }
 
-    /// Moves an early line to the earliest of many late stamps, and returns by how much. Clipped stamps never widen the spread,
-    /// so they alone can't correct a wrong drift, and the error would grow until it counts as a move.
+    /// Moves an early line to the earliest of many late stamps, and returns the size of the move. Clipped stamps never widen the
+    /// spread, so they cannot correct a wrong drift on their own, and the error would grow until it counted as a discontinuity.
     fn catch_up(&mut self, innovation: f64, sigma: f64) -> f64 {
         if innovation <= CLIP_LATE * sigma {
             self.late = Window::EMPTY;
@@ -262,7 +261,7 @@ impl DeviceClock {
         early_ns
     }
 
-    /// The same where stamps are coarse.
+    /// Adds one innovation to the window of coarse stamps. Returns whether there was a discontinuity.
     fn observe_coarse(&mut self, window: Window, innovation: f64) -> bool {
         let window = Window {
             taken: window.taken + 1,
@@ -278,7 +277,7 @@ impl DeviceClock {
         if window.earliest_ns.abs() > STRANGE_NS.max(range / 2.0) {
             return true;
         }
-        // The earliest of many that lie anywhere within the range.
+        // This is the expected error of the minimum of samples that are spread evenly over the range.
         let sigma = self.noise().sqrt().max(range / f64::from(WINDOW_STAMPS));
         let clipped = window.earliest_ns.clamp(-CLIP_EARLY * sigma, CLIP_EARLY * sigma);
         self.spread += 0.2 * (clipped * clipped - self.spread);
@@ -286,7 +285,7 @@ impl DeviceClock {
         false
     }
 
-    /// Learns from how stamps follow each other how coarse they are. That needs no line.
+    /// Detects coarse stamps from the differences between consecutive ones. This works before the line is anchored.
     fn note_jump(&mut self, frame: u64, raw_ns: i64) {
         let from_base = (frame as i64 - self.base_frame as i64) as f64 * self.nominal_ns;
         let late_ns = (raw_ns - self.base_ns) as f64 - from_base;
@@ -297,7 +296,7 @@ impl DeviceClock {
             (None, COARSE_JUMPS..) => {
                 self.coarse = Some(Window::EMPTY);
                 if self.spread > MISLED_NS * MISLED_NS {
-                    // What was learnt from them so far was mostly how they jump.
+                    // The estimate so far mostly reflects the jumps, so reset it.
                     self.drift = 0.0;
                     self.p = [[STRANGE_NS * STRANGE_NS, 0.0], [0.0, DRIFT_SIGMA * DRIFT_SIGMA]];
                 }
@@ -307,14 +306,14 @@ impl DeviceClock {
         }
     }
 
-    /// When `frame` begins to sound: the raw clock, ns.
+    /// Returns the raw clock time at which `frame` starts to be heard, ns.
     pub fn raw_at(&self, frame: u64) -> i64 {
         let from_base = (frame as i64 - self.base_frame as i64) as f64 * self.nominal_ns;
         let from_last = (frame as i64 - self.last_frame as i64) as f64 * self.nominal_ns;
         self.base_ns + (from_base + self.offset_ns + self.drift * from_last).round() as i64
     }
 
-    /// Which frame sounds at a reading of the raw clock; negative before frame 0.
+    /// Returns the frame that is heard at a reading of the raw clock. The result is negative before frame 0.
     pub fn frame_at(&self, raw_ns: i64) -> i64 {
         let since_last = (raw_ns - self.raw_at(self.last_frame)) as f64;
         let frames = since_last / (self.nominal_ns * (1.0 + self.drift));

@@ -1,8 +1,8 @@
-//! The controller against cards that are off, jitter and stop.
+//! Tests the controller and the device clock with simulated cards that drift, jitter and stall.
 
 use super::*;
 
-/// Noise without a generator: a fixed low-discrepancy sequence in -1..1.
+/// Deterministic noise: a low-discrepancy sequence in -1..1.
 fn noise(n: u64) -> f64 {
     2.0 * ((n as f64 * 0.618_033_988_749_895).fract()) - 1.0
 }
@@ -22,7 +22,7 @@ impl Card {
     }
 }
 
-/// Worst error after `settled_s` of `secs` seconds of steering, ns.
+/// Steers for `secs` seconds, and returns the worst error after the first `settled_s` seconds, ns.
 fn worst_error(card: &Card, start_error_ns: f64, settled_s: f64, secs: f64) -> f64 {
     let mut clock = DeviceClock::new(48_000, 4);
     let mut controller = Controller::default();
@@ -34,7 +34,7 @@ fn worst_error(card: &Card, start_error_ns: f64, settled_s: f64, secs: f64) -> f
         if !clock.ready() {
             continue;
         }
-        // What is rendered lies 200 ms ahead of what is stamped.
+        // Rendering runs 200 ms ahead of the stamped frame.
         let ahead = frame + 9_600;
         let at = clock.raw_at(ahead);
         let playhead = due.get_or_insert(at as f64 - start_error_ns);
@@ -54,7 +54,7 @@ fn worst_error(card: &Card, start_error_ns: f64, settled_s: f64, secs: f64) -> f
 fn cards_that_are_off_are_followed_to_microseconds() {
     for ppm in [-300.0, -100.0, -60.0, 0.0, 80.0, 300.0] {
         let exact = worst_error(&Card { ppm, jitter_ns: 0.0 }, 0.0, 15.0, 60.0);
-        // Further off than crystals are, it takes a moment more.
+        // A drift beyond that of real crystals takes a little longer to converge.
         let allowed = if ppm.abs() > 100.0 { 10e3 } else { 5e3 };
         assert!(exact < allowed, "{ppm} ppm: {exact} ns");
         let real = worst_error(&Card { ppm, jitter_ns: 12e3 }, 0.0, 15.0, 60.0);
@@ -141,10 +141,11 @@ fn one_lost_stamp_is_no_move() {
     assert!((clock.raw_at(240_000) as f64 - card.sounds(240_000)).abs() < 100.0);
 }
 
-/// A period of the card: what its pointer moves by at once.
+/// One period of the card, which is the step by which its pointer moves.
 const PERIOD_NS: f64 = 1024.0 / 48_000.0 * 1e9;
 
-/// How often the clock took late stamps for a move, and between which errors its line stayed after 30 of 90 seconds, ns.
+/// Runs for 90 s. Returns how often late stamps were mistaken for a discontinuity, and the minimum and maximum error of the line
+/// after the first 30 s, ns.
 fn with_late_stamps(ppm: f64, late: impl Fn(u64) -> f64) -> (u32, f64, f64) {
     let card = Card { ppm, jitter_ns: 12e3 };
     let mut clock = DeviceClock::new(48_000, 4);
@@ -165,7 +166,7 @@ fn with_late_stamps(ppm: f64, late: impl Fn(u64) -> f64) -> (u32, f64, f64) {
 
 #[test]
 fn stamps_that_jump_by_a_whole_period_are_no_moves() {
-    /// In 0..1, without an order.
+    /// Returns a pseudo-random number in 0..1.
     fn dice(n: u64) -> f64 {
         let mixed = (n ^ 0x9E37_79B9).wrapping_mul(0xBF58_476D_1CE4_E5B9);
         let mixed = (mixed ^ mixed >> 31).wrapping_mul(0x94D0_49BB_1331_11EB);

@@ -1,37 +1,36 @@
-//! From estimates to the map that a player plays by: it never steps while something sounds.
+//! Turns clock estimates into the map that a player uses, which never steps during playback.
 //!
-//! Estimates change: each burst of probes moves them a little, another leader's clock may differ by its error
-//! bound, and for a while there may be no leader at all. What is published only ever bends: it runs on from where it is, toward
-//! the newest estimate, at a rate that nobody hears and that a player's own controller follows. While no estimate comes, it
-//! runs on at the last known drift: holding over.
+//! Estimates change: each burst of probes moves them a little, a new leader's clock may differ by its error bound, and for a
+//! while there may be no leader at all. The published map only ever changes its slope. It continues from its current value
+//! towards the newest estimate, at a rate that is inaudible and that the player's controller can follow. Without new estimates,
+//! it continues at the last known drift, which is called holdover.
 
 use crate::sync::SharedMap;
 
-/// How fast an error is let in at most: 200 µs in a second is a third of a cent of pitch, and far below the 500 ppm
-/// that a player can follow.
+/// The maximum slew rate. 200 µs per second is a third of a cent of pitch, and far below the 500 ppm that a player can follow.
 const SLEW_MAX: f64 = 200e-6;
-/// An error is let in at a rate that would take so long: small ones fade out instead of being overshot. Steering has
-/// to come round well within this.
+/// The time constant of the correction, so that small errors decay without overshoot. `steer` must be called at intervals well
+/// below this.
 const FADE_SECS: f64 = 1.0;
 
-/// The published map and how it moves.
+/// The published map, which slews towards the latest estimate.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Holdover {
     published: Option<SharedMap>,
 }
 
-/// What is published after steering.
+/// The result of one steering step.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Steered {
-    /// The map to play by, anchored at the reading that it was steered at.
+    /// The map for playback, anchored at the raw reading of this step.
     pub map: SharedMap,
-    /// How far it still is from the estimate, ns: shared time by the estimate minus by the map.
+    /// The remaining offset, ns: shared time according to the estimate minus shared time according to the map.
     pub left_ns: i64,
 }
 
 impl Holdover {
-    /// Moves toward `estimate`. `may_step`: nothing sounds, or what was published is known to be wrong, so that the move
-    /// may be made at once.
+    /// Slews towards `estimate`. With `may_step`, it steps there at once, which is for when nothing is playing or the published
+    /// map is known to be wrong.
     pub fn steer(&mut self, raw_now_ns: i64, estimate: &SharedMap, may_step: bool) -> Steered {
         let estimate = estimate.anchored(raw_now_ns);
         let steered = match &self.published {
@@ -42,7 +41,7 @@ impl Holdover {
         steered
     }
 
-    /// What is published, if anything.
+    /// Returns the published map, or `None` before the first step.
     pub fn published(&self) -> Option<&SharedMap> {
         self.published.as_ref()
     }
@@ -101,7 +100,7 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever the estimates do within an epoch: no step, and no rate beyond the slew.
+        /// However the estimates change within an epoch, the map never steps and never exceeds the maximum slew rate.
         #[test]
         fn never_steps(moves in prop::collection::vec((-2_000_000i64..2_000_000, -50e-6..50e-6f64, 1i64..20), 1..60)) {
             let mut holdover = Holdover::default();

@@ -1,9 +1,9 @@
-//! A map on its way to a better one: it never jumps and never runs backwards.
+//! A map that slews towards a target, and never jumps or runs backwards.
 
 use crate::sync::SharedMap;
 use crate::time::SharedTime;
 
-/// Runs along `on_the_way` until `there_raw_ns`, and along `then` from there on. The two meet there.
+/// A piecewise linear map. It follows `on_the_way` until `there_raw_ns`, where the two lines meet, and `then` afterwards.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct SlewedMap {
     on_the_way: SharedMap,
@@ -12,14 +12,14 @@ pub struct SlewedMap {
 }
 
 impl SlewedMap {
-    /// Followers are heard by nobody, but may lead at any time, and then their rate is what all
-    /// listeners steer by. This much more is still no trouble for them.
+    /// The maximum slew rate. Nobody hears a follower's clock, but a follower may become the leader at any time, and then all
+    /// listeners steer by its rate. They can still follow this much extra.
     const SLEW_MAX: f64 = 300e-6;
-    /// An offset that needs no more is let in over this long, two rounds of probes: each round
-    /// then takes out half of what is left, which smooths the noise of single rounds.
+    /// The minimum duration of a slew, which is two rounds of probes. Each round then removes half of the remaining offset, which
+    /// smooths the noise of single rounds.
     const WAY_NS: i64 = 2_000_000_000;
 
-    /// A map that is where it should be.
+    /// Creates a map that is not slewing.
     pub fn settled(map: SharedMap) -> Self {
         Self { on_the_way: map, there_raw_ns: map.raw_ns, then: map }
     }
@@ -29,12 +29,12 @@ impl SlewedMap {
         if raw_ns < self.there_raw_ns { self.on_the_way.at(raw_ns) } else { self.then.at(raw_ns) }
     }
 
-    /// The rate at which it runs once it is there, against the raw clock.
+    /// The drift relative to the raw clock once the slew is complete.
     pub fn drift(&self) -> f64 {
         self.then.drift
     }
 
-    /// Sets out from where this map is at `raw_ns` towards `target`, and then runs along it.
+    /// Returns a map that slews from this map's value at `raw_ns` to `target`, and then follows `target`.
     pub fn towards(&self, target: &SharedMap, raw_ns: i64) -> Self {
         let here = self.at(raw_ns);
         let off_ns = target.at(raw_ns).since(here).as_nanos();
@@ -46,7 +46,7 @@ impl SlewedMap {
         let there_raw_ns = raw_ns.saturating_add(way_ns);
         let extra = off_ns as f64 / way_ns as f64;
         let on_the_way = SharedMap { raw_ns, shared: here, drift: target.drift + extra };
-        // Anchored where the way ends, so that no rounding makes a step there.
+        // Anchor the second line at the end of the slew, so that rounding cannot cause a step there.
         let then = SharedMap {
             raw_ns: there_raw_ns,
             shared: on_the_way.at(there_raw_ns),
