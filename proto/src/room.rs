@@ -13,12 +13,11 @@
 mod action;
 mod authors;
 mod following;
-mod judge;
 mod level;
-mod look;
 mod members;
 mod notes;
 mod parts;
+mod queries;
 mod queue;
 mod queue_view;
 mod rights;
@@ -30,6 +29,7 @@ mod tests;
 mod timeline;
 mod turnover;
 mod turns;
+mod validate;
 mod votes;
 mod wire;
 
@@ -132,11 +132,11 @@ impl Room {
     /// An event that refers to something that does not exist still increments the revision, but makes no change of its own. Only
     /// a faulty node could send one.
     pub fn fold(&mut self, event: &Event) -> Result<(), OutOfOrder> {
-        self.fold_and_tell(event, &mut Turnover::default())
+        self.apply_with_turnover(event, &mut Turnover::default())
     }
 
     /// Like [`Room::fold`], but also records the added and dropped entries in `turnover`.
-    pub(crate) fn fold_and_tell(
+    pub(crate) fn apply_with_turnover(
         &mut self,
         event: &Event,
         turnover: &mut Turnover,
@@ -148,7 +148,7 @@ impl Room {
         if let EventKind::EpochBumped { floor, .. } = event.kind {
             self.resume(floor.clamp(self.last_effective, at), at, turnover);
         }
-        self.play_on(at, turnover);
+        self.advance_to(at, turnover);
         let action = self.change(event, at, turnover).filter(|_| !event.by.is_upkeep());
         let action = action.map(|what| LastAction { by: event.by.clone(), what, at });
         match action.as_ref().map(|action| action.what) {
@@ -166,24 +166,24 @@ impl Room {
     }
 
     /// Moves the songs that have ended by `time` to the history, and starts those that follow.
-    fn play_on(&mut self, time: SharedTime, turnover: &mut Turnover) {
+    fn advance_to(&mut self, time: SharedTime, turnover: &mut Turnover) {
         let first = self.next_entry;
         let mut ended = 0;
         // Without repeat, the loop ends because each iteration consumes an entry. With repeat, songs have a minimum length, and
         // all but the last rounds are skipped in one step.
         while let Some(end) = self.timeline.last().end().filter(|end| *end <= time) {
             match self.round.filter(|_| self.repeat == Repeat::One) {
-                Some(id) => self.begin_again(id, end),
+                Some(id) => self.restart_current(id, end),
                 None => self.leave_current(end, turnover),
             }
             ended += 1;
-            self.pass_rounds(first, ended, time);
+            self.skip_rounds(first, ended, time);
         }
     }
 
     /// Pauses a playing song from `floor` to `at`, the gap between two clock epochs, so that it resumes at the same position.
     fn resume(&mut self, floor: SharedTime, at: SharedTime, turnover: &mut Turnover) {
-        self.play_on(floor, turnover);
+        self.advance_to(floor, turnover);
         let Piece { entry, playing, .. } = self.timeline.last().clone();
         if playing && entry.is_some() {
             let position = self.at(floor).position;
@@ -226,11 +226,11 @@ impl Room {
             }
             EventKind::Cleared => Some(self.clear(turnover)),
             EventKind::Played => {
-                self.set_clock(at, true);
+                self.set_playing(at, true);
                 Some(Action::Played)
             }
             EventKind::Paused { nobody_listening } => {
-                self.set_clock(at, false);
+                self.set_playing(at, false);
                 Some(if *nobody_listening { Action::PausedNobodyListening } else { Action::Paused })
             }
             EventKind::Sought { entry, position } => self.seek(*entry, *position, at),
@@ -321,10 +321,10 @@ impl Room {
         let (from, next) = self.upcoming.remove(entry)?;
         self.level_around(from);
         self.retire_current(turnover);
-        let did = if self.is_playing() { Action::Skipped } else { Action::Played };
-        self.set_clock(at, true);
+        let action = if self.is_playing() { Action::Skipped } else { Action::Played };
+        self.set_playing(at, true);
         self.continue_with(at, Some(next));
-        Some(did)
+        Some(action)
     }
 
     fn enqueue(&mut self, entry: Entry, before: Option<EntryId>, at: SharedTime) {
@@ -349,10 +349,10 @@ impl Room {
         self.rules.votes = Votes::default();
         let playing = self.timeline.last().playing;
         self.timeline.push(Piece { from: at, entry, position: Flicks::ZERO, playing });
-        self.name_round();
+        self.reserve_round_id();
     }
 
-    fn set_clock(&mut self, at: SharedTime, playing: bool) {
+    fn set_playing(&mut self, at: SharedTime, playing: bool) {
         let position = self.at(at).position;
         let entry = self.timeline.last().entry.clone();
         self.timeline.push(Piece { from: at, entry, position, playing });

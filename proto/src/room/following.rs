@@ -31,7 +31,7 @@ impl Following<'_> {
         let next = self.round?;
         let song = match rounds % (once + 1) {
             0 => self.current?.clone(),
-            place => self.queue.get(place - 1)?,
+            index => self.queue.get(index - 1)?,
         };
         let id = match (rounds as u64).checked_sub(1) {
             None => next,
@@ -57,22 +57,26 @@ impl Following<'_> {
     /// the number of entries in the queue and their total duration.
     pub fn sounding(&self, offset: Flicks) -> (usize, Flicks) {
         let once = self.once();
-        let lasts = if once == 0 { Flicks::ZERO } else { self.queue.length() };
-        let Some(current) = self.current.filter(|_| self.round.is_some() && offset >= lasts) else {
+        let queue_length = if once == 0 { Flicks::ZERO } else { self.queue.length() };
+        let Some(current) = self.current.filter(|_| self.round.is_some() && offset >= queue_length)
+        else {
             return self.queue.sounding(offset);
         };
         let first = current.length();
-        let round = current.length() + lasts;
-        let beyond = (offset - lasts).0;
+        let round = current.length() + queue_length;
+        let beyond = (offset - queue_length).0;
         let rounds = beyond / round.0;
         let rest = Flicks(beyond % round.0);
-        let (place, begin) = match rest < first {
+        let (index, begin) = match rest < first {
             true => (0, Flicks::ZERO),
             false => {
-                let (place, begin) = self.queue.sounding(rest - first);
-                (place + 1, first + begin)
+                let (index, begin) = self.queue.sounding(rest - first);
+                (index + 1, first + begin)
             }
         };
-        (once + rounds as usize * (once + 1) + place, lasts + Flicks(rounds * round.0) + begin)
+        (
+            once + rounds as usize * (once + 1) + index,
+            queue_length + Flicks(rounds * round.0) + begin,
+        )
     }
 }

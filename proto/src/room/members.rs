@@ -86,7 +86,7 @@ impl Room {
         let role = self.member_role(person);
         let is_banned = self.rules.banned.contains(person);
         let is_private = self.settings().access == Access::Private;
-        let is_news = match change {
+        let is_change = match change {
             MemberChange::Unban => is_banned,
             MemberChange::Role(new) if role == Some(new) => false,
             _ if role == Some(Role::Owner) => return Err(Denial::OwnerStays),
@@ -101,7 +101,7 @@ impl Room {
             }
             MemberChange::Ban => !is_banned,
         };
-        Ok(is_news.then(|| EventKind::MemberChanged { person: person.clone(), change }))
+        Ok(is_change.then(|| EventKind::MemberChanged { person: person.clone(), change }))
     }
 
     pub(super) fn change_member(&mut self, person: &Author, change: MemberChange, now: Revision) {

@@ -12,7 +12,7 @@ impl Room {
         self.rules.notes.get(&entry).map(AsRef::as_ref)
     }
 
-    pub(super) fn judge_note(
+    pub(super) fn validate_note(
         &self,
         entry: EntryId,
         text: &str,

@@ -55,7 +55,7 @@ impl Iterator for Parts {
     fn next(&mut self) -> Option<wire::RoomSnapshot> {
         let Some(from) = self.next else {
             self.next = Some(0);
-            return Some(self.room.write_but_entries(Entry::to_wire));
+            return Some(self.room.write_without_entries(Entry::to_wire));
         };
         let upcoming = &self.room.upcoming;
         let history = &self.room.history;
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn the_parts_are_the_whole() {
+    fn the_concatenated_parts_decode_to_the_snapshot() {
         for (upcoming, history) in [(0, 0), (1, 0), (ENTRIES_MAX as u64, 3), (50, 100)] {
             let ids = 1 + upcoming + history;
             let mut whole = wire::RoomSnapshot {

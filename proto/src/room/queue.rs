@@ -21,7 +21,7 @@ use crate::time::Flicks;
 
 /// The initial distance between the labels of neighbouring entries. An entry inserted between two others gets the midpoint, so
 /// there is space for 100 insertions at the same spot. After that, all entries are relabelled.
-const LABELS_APART: i128 = 1 << 100;
+const LABEL_SPACING: i128 = 1 << 100;
 
 /// The upcoming entries, in order. Their ids are unique.
 #[derive(Clone, Default)]
@@ -139,7 +139,7 @@ impl Queue {
         // A song without an album is a run of its own.
         let (first, end) = match album {
             None => (at, at + 1),
-            Some(album) => (at - before.last_of_album(album), at + rest.first_of_album(album)),
+            Some(album) => (at - before.album_suffix_len(album), at + rest.album_prefix_len(album)),
         };
         let (before, run) = before.split(first);
         let (rest, after) = rest.split(end - at);
@@ -148,7 +148,7 @@ impl Queue {
         let is_followed =
             |current: &&Entry| first == 0 && album.is_some() && current.from_album() == album;
         let followed = current.filter(is_followed);
-        let known = followed.map(|current| current.gain).into_iter().chain(run.least());
+        let known = followed.map(|current| current.gain).into_iter().chain(run.min_gain());
         self.returned = self.returned.iter().filter(|id| begun.contains(id)).copied().collect();
         let labels = self.returned.iter().filter_map(|id| self.labels.get(id));
         let kept: Vec<_> = labels.filter_map(|label| run.find(*label)).collect();
@@ -180,8 +180,8 @@ impl Queue {
         let label = |index: usize| self.tree.get(index).map(|slot| slot.label);
         match (index.checked_sub(1).and_then(label), label(index)) {
             (None, None) => Some(0),
-            (Some(before), None) => before.checked_add(LABELS_APART),
-            (None, Some(after)) => after.checked_sub(LABELS_APART),
+            (Some(before), None) => before.checked_add(LABEL_SPACING),
+            (None, Some(after)) => after.checked_sub(LABEL_SPACING),
             (Some(before), Some(after)) => {
                 let between = before.midpoint(after);
                 (between > before && between < after).then_some(between)
@@ -213,7 +213,7 @@ impl fmt::Debug for Queue {
 /// The entries must have unique ids.
 impl FromIterator<Entry> for Queue {
     fn from_iter<I: IntoIterator<Item = Entry>>(entries: I) -> Self {
-        let labels = (0..).map(|number: i128| number * LABELS_APART);
+        let labels = (0..).map(|number: i128| number * LABEL_SPACING);
         let slots: Vec<Slot> =
             labels.zip(entries).map(|(label, entry)| Slot { label, entry }).collect();
         let labels = slots.iter().map(|slot| (slot.entry.id, slot.label)).collect();

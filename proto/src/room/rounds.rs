@@ -28,19 +28,19 @@ impl Room {
     }
 
     /// Returns the room as it will be at `time` if no event occurs before then.
-    pub(super) fn played_on(&self, time: SharedTime) -> Cow<'_, Self> {
+    pub(super) fn advanced_to(&self, time: SharedTime) -> Cow<'_, Self> {
         // No valid clock reading is later than this.
         let time = time.min(SharedTime(INSTANT_MAX));
         if self.timeline.last().end().is_none_or(|end| end > time) {
             return Cow::Borrowed(self);
         }
         let mut room = self.clone();
-        room.play_on(time, &mut Turnover::default());
+        room.advance_to(time, &mut Turnover::default());
         Cow::Owned(room)
     }
 
     /// Reserves an id for the next round of the current song if repeat is on.
-    pub(super) fn name_round(&mut self) {
+    pub(super) fn reserve_round_id(&mut self) {
         self.round = None;
         if self.repeat != Repeat::Off && self.current().is_some() {
             self.round = Some(EntryId(self.next_entry));
@@ -53,12 +53,12 @@ impl Room {
         let before = std::mem::replace(&mut self.repeat, repeat);
         // A switch between `All` and `One` keeps the id of the next round.
         if before == Repeat::Off || repeat == Repeat::Off {
-            self.name_round();
+            self.reserve_round_id();
         }
     }
 
     /// Restarts the current song, which ended at `at`, as the new entry `id`. The finished round does not enter the history.
-    pub(super) fn begin_again(&mut self, id: EntryId, at: SharedTime) {
+    pub(super) fn restart_current(&mut self, id: EntryId, at: SharedTime) {
         let Some(current) = self.current().cloned() else { return };
         // If the history has an earlier round of this song, link it to the new entry.
         let before = self.history.iter_mut().find(|played| played.again == Some(current.id));
@@ -106,7 +106,7 @@ impl Room {
     /// Skips whole rounds in one step while the room advances to `time`. The last rounds are left to be played song by song, so
     /// the resulting state is the same as without this shortcut. `first` is the first id issued during this advance, and `ended`
     /// is the number of songs that have ended during it.
-    pub(super) fn pass_rounds(&mut self, first: u64, ended: u64, time: SharedTime) {
+    pub(super) fn skip_rounds(&mut self, first: u64, ended: u64, time: SharedTime) {
         if self.repeat == Repeat::Off {
             return;
         }

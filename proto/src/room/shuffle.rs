@@ -10,7 +10,7 @@ impl Room {
     /// Puts the upcoming entries into the order that `seed` determines. The cost grows with the length of the queue.
     pub(super) fn shuffle(&mut self, seed: u64) {
         let mut entries: Vec<Entry> = self.upcoming.iter().collect();
-        entries.sort_by_cached_key(|entry| drawn(seed, entry.id));
+        entries.sort_by_cached_key(|entry| sort_key(seed, entry.id));
         self.reorder(entries);
     }
 
@@ -43,7 +43,7 @@ fn is_one_album(one: &Entry, next: &Entry) -> bool {
 ///
 /// This is SplitMix64 (Steele, Lea and Flood, "Fast splittable pseudorandom number generators", OOPSLA 2014). The entry id
 /// selects which output of the sequence is used.
-pub(super) fn drawn(seed: u64, entry: EntryId) -> u64 {
+pub(super) fn sort_key(seed: u64, entry: EntryId) -> u64 {
     let mut mixed = seed.wrapping_add(entry.0.wrapping_mul(0x9E37_79B9_7F4A_7C15));
     mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);

@@ -34,7 +34,7 @@ pub(super) struct Attempt {
     pub(super) lead: i64,
     pub(super) edit: Edit,
     /// The intermediate times to which the room advances first, in eighths of the time until the edit takes effect.
-    pub(super) pauses: Vec<i64>,
+    pub(super) advances: Vec<i64>,
 }
 
 #[derive(Clone, Debug)]
@@ -79,7 +79,7 @@ pub(super) fn attempts() -> impl Strategy<Value = Vec<Attempt>> {
     ];
     let attempt = (0..15i64, 0..8i64, edit, prop::collection::vec(0..=8i64, 0..3));
     let attempt =
-        attempt.prop_map(|(wait, lead, edit, pauses)| Attempt { wait, lead, edit, pauses });
+        attempt.prop_map(|(wait, lead, edit, advances)| Attempt { wait, lead, edit, advances });
     prop::collection::vec(attempt, 0..40)
 }
 
@@ -105,7 +105,7 @@ impl Tick {
     }
 
     /// Returns the event that `edit` causes in `room`, if any.
-    pub(super) fn judge(
+    pub(super) fn event_for(
         self,
         room: &Room,
         edit: &Edit,
@@ -154,22 +154,26 @@ impl Tick {
                 return Some(EventKind::EpochBumped { epoch: 2, floor });
             }
         };
-        let judge = |room: &Room| {
+        let validate = |room: &Room| {
             room.judge(FeatureLevel::CURRENT, &command, &"ann".into(), song.clone(), at)
         };
-        let judged = judge(room);
-        assert_eq!(judged, judge(&room.played_on(at)), "it is the same to play on before");
+        let verdict = validate(room);
+        assert_eq!(
+            verdict,
+            validate(&room.advanced_to(at)),
+            "advancing the room first gives the same result"
+        );
         if room.repeat == Repeat::Off {
-            return judged.ok().flatten();
+            return verdict.ok().flatten();
         }
         // These songs are too short to be repeated, so validate with repeat off to avoid that rule.
-        let mut lenient = room.played_on(at).into_owned();
+        let mut lenient = room.advanced_to(at).into_owned();
         lenient.repeat = Repeat::Off;
-        judge(&lenient).ok().flatten()
+        validate(&lenient).ok().flatten()
     }
 
     /// Runs the attempts, and returns the resulting room and its events.
-    fn live(self, attempts: &[Attempt]) -> (Room, Vec<Event>) {
+    fn run(self, attempts: &[Attempt]) -> (Room, Vec<Event>) {
         let begin = self.begin();
         let mut room = Room::begin(&begin).expect("a Created event");
         let mut events = vec![begin];
@@ -177,7 +181,7 @@ impl Tick {
         for attempt in attempts {
             stamp += attempt.wait;
             let at = self.instant(stamp + attempt.lead).max(room.last_effective());
-            if let Some(kind) = self.judge(&room, &attempt.edit, stamp, at) {
+            if let Some(kind) = self.event_for(&room, &attempt.edit, stamp, at) {
                 let turnover = &mut Turnover::default();
                 events.push(room.append(kind, &"ann".into(), self.instant(stamp), at, turnover));
             }
@@ -188,8 +192,8 @@ impl Tick {
 
 proptest! {
     #[test]
-    fn arithmetic_equals_counting(attempts in attempts()) {
-        let (room, events) = FLICK.live(&attempts);
+    fn the_room_matches_the_stepping_model(attempts in attempts()) {
+        let (room, events) = FLICK.run(&attempts);
         // A new epoch pauses playback from its floor, or from the last scheduled change if that is later.
         let stops: Vec<_> = events.windows(2).filter_map(|pair| match pair[1].kind {
             EventKind::EpochBumped { floor, .. } => Some(floor.max(pair[0].effective_at)..pair[1].effective_at),
@@ -200,28 +204,28 @@ proptest! {
         for tick in 0..room.last_effective().0 + 150 {
             let time = SharedTime(tick);
             while let Some(event) = to_come.next_if(|event| event.effective_at == time) {
-                counting.happen(&event.kind);
+                counting.apply(&event.kind);
             }
-            let stands = stops.iter().any(|stop| stop.contains(&time)) && counting.current.is_some();
+            let is_interrupted = stops.iter().any(|stop| stop.contains(&time)) && counting.current.is_some();
             let sounding = room.at(time);
             let current = counting.current.map(|(id, _)| id);
             prop_assert_eq!(sounding.entry.map(|entry| entry.id), current, "at {}", tick);
             prop_assert_eq!(sounding.position.0, counting.position, "at {}", tick);
-            prop_assert_eq!(sounding.playing, counting.playing && !stands, "at {}", tick);
+            prop_assert_eq!(sounding.playing, counting.playing && !is_interrupted, "at {}", tick);
             prop_assert!(sounding.until.is_none_or(|until| until > time));
             if time >= room.last_effective() {
                 let upcoming = counting.upcoming.iter().map(|(id, _)| *id);
                 let queue: Vec<_> = current.into_iter().chain(upcoming).collect();
-                let told: Vec<_> = room.queue_at(time).iter().map(|entry| entry.id).collect();
-                prop_assert_eq!(told, queue, "at {}", tick);
+                let actual: Vec<_> = room.queue_at(time).iter().map(|entry| entry.id).collect();
+                prop_assert_eq!(actual, queue, "at {}", tick);
             }
-            counting.pass(stands);
+            counting.step(is_interrupted);
         }
     }
 
     #[test]
-    fn spans_join_and_say_what_sounds(attempts in attempts(), from in 0..200i64) {
-        let (room, _) = FLICK.live(&attempts);
+    fn spans_are_contiguous_and_agree_with_at(attempts in attempts(), from in 0..200i64) {
+        let (room, _) = FLICK.run(&attempts);
         let mut joint = None;
         // With repeat on, the spans may never end.
         let ends = room.repeat == Repeat::Off;
@@ -242,22 +246,22 @@ proptest! {
     }
 
     #[test]
-    fn steps_of_playing_on_make_no_difference(attempts in attempts(), by_thirds in any::<bool>()) {
+    fn advancing_in_steps_equals_advancing_at_once(attempts in attempts(), by_thirds in any::<bool>()) {
         let scale = if by_thirds { THIRD } else { FLICK };
-        let (_, events) = scale.live(&attempts);
+        let (_, events) = scale.run(&attempts);
         let mut at_once = Room::begin(&events[0]).expect("a Created event");
         let mut in_steps = at_once.clone();
-        let pauses: Vec<_> = attempts.iter().map(|attempt| attempt.pauses.clone()).collect();
-        for (event, mut pauses) in events[1..].iter().zip(pauses) {
+        let advances: Vec<_> = attempts.iter().map(|attempt| attempt.advances.clone()).collect();
+        for (event, mut advances) in events[1..].iter().zip(advances) {
             // Advance no further than the event's first effect, which is an epoch's floor or else `effective_at`.
             let end = match event.kind {
                 EventKind::EpochBumped { floor, .. } => floor.max(in_steps.last_effective()),
                 _ => event.effective_at,
             };
             let begin = in_steps.last_effective();
-            pauses.sort_unstable();
-            for eighths in pauses {
-                in_steps.play_on(begin + Flicks(end.since(begin).0 * eighths / 8), &mut Turnover::default());
+            advances.sort_unstable();
+            for eighths in advances {
+                in_steps.advance_to(begin + Flicks(end.since(begin).0 * eighths / 8), &mut Turnover::default());
             }
             at_once.fold(event).expect("in order");
             in_steps.fold(event).expect("in order");
@@ -266,8 +270,8 @@ proptest! {
     }
 
     #[test]
-    fn next_after_is_what_sounds_then(attempts in attempts(), from in 0..200i64) {
-        let (room, _) = FLICK.live(&attempts);
+    fn next_after_agrees_with_at(attempts in attempts(), from in 0..200i64) {
+        let (room, _) = FLICK.run(&attempts);
         for (start, entry) in room.next_after(SharedTime(from), 5) {
             if let Some(start) = start {
                 prop_assert!(start >= SharedTime(from));
@@ -280,10 +284,11 @@ proptest! {
 
 #[test]
 fn the_history_keeps_the_last_hundred() {
-    let (mut room, _) = FLICK.live(&[]);
+    let (mut room, _) = FLICK.run(&[]);
     for _ in 0..150 {
-        let kind =
-            FLICK.judge(&room, &Edit::Enqueue(1, false), 0, SharedTime(2)).expect("there is room");
+        let kind = FLICK
+            .event_for(&room, &Edit::Enqueue(1, false), 0, SharedTime(2))
+            .expect("the queue is not full");
         room.append(kind, &"ann".into(), SharedTime(0), SharedTime(2), &mut Turnover::default());
     }
     for (kind, at) in [(EventKind::Played, 2), (EventKind::Cleared, 1000)] {
@@ -296,7 +301,7 @@ fn the_history_keeps_the_last_hundred() {
 
 #[test]
 fn an_event_that_was_missed_or_came_twice_is_refused() {
-    let (mut room, events) = FLICK.live(&[]);
+    let (mut room, events) = FLICK.run(&[]);
     let have = room.revision();
     assert_eq!(room.fold(&events[0]), Err(OutOfOrder { have, got: Revision(1) }));
     let ahead = Event { revision: Revision(3), kind: EventKind::Played, ..events[0].clone() };

@@ -78,9 +78,9 @@ impl Timeline {
     /// enough to cover it. The last piece is never dropped, so the final state does not change.
     fn drop_shortest(&mut self) {
         let ends = |index: usize| self.piece(index + 1).map(|next| next.from);
-        let lasts_on =
+        let can_extend_previous =
             |index: usize| self.past[index - 1].end().is_none_or(|end| Some(end) >= ends(index));
-        let droppable = (1..self.past.len()).filter(|index| lasts_on(*index));
+        let droppable = (1..self.past.len()).filter(|index| can_extend_previous(*index));
         let shortest =
             droppable.min_by_key(|index| ends(*index).map(|end| end.since(self.past[*index].from)));
         // With songs of a few frames each, no piece may qualify. The oldest one is dropped then.
@@ -263,7 +263,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_burst_leaves_few_pieces_and_what_sounds_after_it(
+        fn a_burst_of_changes_keeps_few_pieces_and_the_final_state(
             pieces in prop::collection::vec(piece(), 0..900),
             later in prop::collection::vec(0..8000i64, 4),
         ) {

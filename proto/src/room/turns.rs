@@ -49,7 +49,7 @@ impl Room {
     /// Returns the turn of each entry that is upcoming at `time`. The map is empty without fair turns, and omits automatically
     /// added songs.
     pub fn turns_at(&self, time: SharedTime) -> BTreeMap<EntryId, Turn> {
-        let turns = if self.is_fair() { self.played_on(time).turns() } else { Vec::new() };
+        let turns = if self.is_fair() { self.advanced_to(time).turns() } else { Vec::new() };
         let chosen = turns.into_iter().filter(|(entry, _)| !entry.added_by.is_automatic());
         chosen.map(|(entry, turn)| (entry.id, turn)).collect()
     }
@@ -60,7 +60,7 @@ impl Room {
 
     /// Who has had a turn in the lap that is current at `time`, counting the current song.
     pub(crate) fn had_turn_at(&self, time: SharedTime) -> OrdSet<Author> {
-        if self.is_fair() { self.played_on(time).had_turn_after_current() } else { OrdSet::new() }
+        if self.is_fair() { self.advanced_to(time).had_turn_after_current() } else { OrdSet::new() }
     }
 
     /// Whether fair turns apply. They do not while repeat is on, so that the queue keeps its order.

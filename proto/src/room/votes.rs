@@ -25,7 +25,7 @@ impl Room {
     }
 
     /// Validates a vote. A person's second vote is not counted, but it causes the skip if the existing votes are now enough.
-    pub(super) fn judge_vote(
+    pub(super) fn validate_vote(
         &self,
         level: FeatureLevel,
         entry: EntryId,

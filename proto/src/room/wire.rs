@@ -20,7 +20,7 @@ type Read<'a> = &'a mut dyn FnMut(&wire::Entry) -> Result<Entry, Malformed>;
 
 /// The highest revision and entry id that a snapshot may have. Both increase by one at a time, so only a forged snapshot exceeds
 /// it.
-const COUNTED_MAX: u64 = u64::MAX / 2;
+const COUNTER_MAX: u64 = u64::MAX / 2;
 
 impl Room {
     /// Returns a snapshot of the room.
@@ -35,12 +35,12 @@ impl Room {
             history: self.history.iter().map(|played| played.write(&write)).collect(),
             leaving: self.leaving().map(&write).collect(),
             rules: self.rules.write(self.rules.items()),
-            ..self.write_but_entries(&write)
+            ..self.write_without_entries(&write)
         }
     }
 
     /// Writes a snapshot without the items of the rules, and with no entry but the current one.
-    pub(super) fn write_but_entries(
+    pub(super) fn write_without_entries(
         &self,
         write: impl Fn(&Entry) -> wire::Entry,
     ) -> wire::RoomSnapshot {
@@ -100,15 +100,15 @@ impl Room {
         if round.is_some() != (repeat != Repeat::Off && current.is_some()) {
             return Err(Malformed::Contradiction("what comes again is not what is repeated"));
         }
-        let again = snapshot.history.iter().map(|played| numbered(played.again));
+        let again = snapshot.history.iter().map(|played| optional_id(played.again));
         let history = history.into_iter().zip(again).map(|(entry, again)| Played { entry, again });
         let mut room = Self {
             code: RoomCode::parse(&snapshot.code)?,
             name: snapshot.name.clone(),
             created_by: Author::from_wire(&snapshot.created_by_id, &snapshot.created_by)?,
-            revision: Revision(counted("the revision", snapshot.revision)?),
+            revision: Revision(check_counter("the revision", snapshot.revision)?),
             last_effective: convert::instant("last_effective", snapshot.last_effective)?,
-            next_entry: counted("the next entry's id", snapshot.next_entry)?,
+            next_entry: check_counter("the next entry's id", snapshot.next_entry)?,
             timeline,
             upcoming: upcoming.into_iter().collect(),
             history: history.collect(),
@@ -149,23 +149,23 @@ fn read_round(
     snapshot: &wire::RoomSnapshot,
     entries: &Entries,
 ) -> Result<Option<EntryId>, Malformed> {
-    let round = numbered(snapshot.round);
+    let round = optional_id(snapshot.round);
     if round.is_some_and(|id| id.0 >= snapshot.next_entry || entries.contains_key(&id)) {
         return Err(Malformed::Contradiction("the id of the next round is not its own"));
     }
     Ok(round)
 }
 
-fn numbered(id: u64) -> Option<EntryId> {
+fn optional_id(id: u64) -> Option<EntryId> {
     (id != 0).then_some(EntryId(id))
 }
 
 /// Checks that a counter is far enough from overflow.
-fn counted(what: &'static str, number: u64) -> Result<u64, Malformed> {
-    if number <= COUNTED_MAX {
+fn check_counter(what: &'static str, number: u64) -> Result<u64, Malformed> {
+    if number <= COUNTER_MAX {
         return Ok(number);
     }
-    let range = format!("at most {COUNTED_MAX}");
+    let range = format!("at most {COUNTER_MAX}");
     Err(Malformed::OutOfRange { what, range, got: number.into() })
 }
 
@@ -199,7 +199,7 @@ fn read_pieces(wire: &[wire::Piece], entries: &Entries) -> Result<Timeline, Malf
 
 impl Piece {
     fn from_wire(piece: &wire::Piece, entries: &Entries) -> Result<Self, Malformed> {
-        let named = numbered(piece.entry);
+        let named = optional_id(piece.entry);
         let entry = named.and_then(|id| entries.get(&id)).cloned();
         let position = convert::position(piece.position)?;
         match &entry {
@@ -256,7 +256,7 @@ mod tests {
     use crate::time::SharedTime;
 
     #[test]
-    fn a_snapshot_with_a_number_at_its_end_is_refused() {
+    fn a_snapshot_with_a_counter_near_overflow_is_rejected() {
         let code = RoomCode::from_random(7);
         let created = Event {
             revision: Revision(1),

@@ -305,12 +305,12 @@ impl ClockFollower {
         let before = self.leader;
         if let Some(before) = before.filter(|before| before.source.node != source.node) {
             let gone = Handover::new(before.source.node, self.heard_raw_ns);
-            self.handover.get_or_insert(gone).back(raw_now_ns);
+            self.handover.get_or_insert(gone).note_new_leader(raw_now_ns);
         }
-        let went_on = before.filter(|before| {
+        let continued = before.filter(|before| {
             (before.source.node, before.source.epoch) == (source.node, source.epoch)
         });
-        let bursts = went_on.map_or(0, |before| before.bursts) + 1;
+        let bursts = continued.map_or(0, |before| before.bursts) + 1;
         let same = before.filter(|before| before.answers && before.source == source);
         // A node may be reachable at two addresses. Keep one of them as the leader's link until it fails.
         let link = same.map_or(link, |before| before.link);
@@ -323,13 +323,13 @@ impl ClockFollower {
         // A new epoch causes a step, so do not rely on a single probe, which may have been delayed.
         let begins_epoch = has_other_epoch && probes > 1;
         if bursts >= BURSTS_BEFORE_TRUST || known.is_none() || begins_epoch {
-            changes.extend(self.refer_to(source, has_other_epoch, raw_now_ns));
+            changes.extend(self.set_reference(source, has_other_epoch, raw_now_ns));
         }
         changes
     }
 
     /// Makes this leader's clock the reference.
-    fn refer_to(
+    fn set_reference(
         &mut self,
         source: TimeSource,
         has_other_epoch: bool,
@@ -347,7 +347,7 @@ impl ClockFollower {
         }
         let clocks = old.as_ref().zip(self.reference.as_ref());
         let clocks = clocks.map(|(old, new)| (&old.filter, &new.filter));
-        self.handover.take()?.over(source.node, raw_now_ns, clocks)
+        self.handover.take()?.finish(source.node, raw_now_ns, clocks)
     }
 
     fn lose_leader(&mut self) -> Option<LeaderChange> {

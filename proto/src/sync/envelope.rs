@@ -30,13 +30,13 @@ const SPAN_NS_MIN: i64 = 500_000_000;
 const SLOPE_MAX: f64 = 200_000.0;
 /// The scale of the prior on the slope, ns/s. Most crystals are much closer than the maximum, and a slope that is steeper by this
 /// much is considered e times less likely.
-const SLOPE_USUAL: f64 = 25_000.0;
+const SLOPE_PRIOR_SCALE: f64 = 25_000.0;
 /// The number of steps in the range of slopes that is averaged. The range ends where the separation of the envelopes has shrunk
 /// by `WEIGHED_SLACK` times the uncertainty of the floors.
 const SLOPES_WEIGHED: u32 = 64;
 const WEIGHED_SLACK: f64 = 8.0;
 /// The iterations of the golden-section search, which narrow the slope to a hundredth of a ns/s.
-const SECTIONS: u32 = 36;
+const GOLDEN_SECTIONS: u32 = 36;
 /// The density of points near a floor is estimated from this many of the lowest points.
 const LOWEST: usize = 8;
 /// The best accuracy that timestamps are assumed to have, ns.
@@ -44,11 +44,11 @@ const STAMP_NS: f64 = 2_000.0;
 /// How fast a crystal wanders with temperature. The Kalman filter uses the same value.
 const WALK_NS_PER_S: f64 = 10.0;
 /// A safety factor on the uncertainty of the floors. Delays that are rarely near their floor look denser there than they are.
-const CAUTION: f64 = 2.0;
+const SAFETY_FACTOR: f64 = 2.0;
 /// A slope is as good as the best one if the separation of its envelopes is smaller by at most this many times the uncertainty of
 /// the floors.
 const SLACK: f64 = 2.0;
-const HALVINGS: u32 = 20;
+const BISECTIONS: u32 = 20;
 
 /// The recent exchanges with one clock that runs at a constant rate.
 #[derive(Clone, Debug, Default)]
@@ -124,7 +124,7 @@ impl Envelope {
     }
 
     /// Refits the line if enough exchanges are new.
-    pub fn draw(&mut self) {
+    pub fn refit(&mut self) {
         if self.new >= self.points.len() / NEW_ONE_IN {
             (self.fit, self.new) = (self.line(), 0);
         }
@@ -139,16 +139,16 @@ impl Envelope {
         }
         let base = self.base?;
         let hulls = Hulls::of(&self.points);
-        let best = hulls.furthest_apart();
-        let (_, gap) = self.settled(hulls.levels(best), best);
-        let (least, most) = hulls.as_good_as(best, SLACK * gap);
+        let best = hulls.best_slope();
+        let (_, gap) = self.estimate_floors(hulls.levels(best), best);
+        let (least, most) = hulls.slopes_near(best, SLACK * gap);
         let floors = Floors::of(
             self.points.iter().map(|point| (point.out_s, point.out_ns)),
             self.points.iter().map(|point| (point.back_s, point.back_ns)),
             best,
         );
-        let slope = likely_slope(&floors, hulls.as_good_as(best, WEIGHED_SLACK * gap), gap);
-        let ((out, back), gap) = self.settled(hulls.levels(slope), slope);
+        let slope = likely_slope(&floors, hulls.slopes_near(best, WEIGHED_SLACK * gap), gap);
+        let ((out, back), gap) = self.estimate_floors(hulls.levels(slope), slope);
         let (out_floor, back_floor) = floors.levels(slope);
         let level_ns = (out_floor + back_floor) / 2.0;
         // The true offset lies between the envelopes, so the bound must reach from this line to both.
@@ -173,12 +173,12 @@ impl Envelope {
 
     /// Estimates the floors of both directions and their uncertainty, ns, from the levels of the envelopes at this slope. The
     /// lowest point lies above its floor by about the spacing between the lowest points.
-    fn settled(&self, (out, back): (f64, f64), slope: f64) -> ((f64, f64), f64) {
+    fn estimate_floors(&self, (out, back): (f64, f64), slope: f64) -> ((f64, f64), f64) {
         let out_gap =
             spacing(self.points.iter().map(|point| point.out_ns - slope * point.out_s - out));
         let back_gap =
             spacing(self.points.iter().map(|point| back - (point.back_ns - slope * point.back_s)));
-        ((out - out_gap, back + back_gap), CAUTION * out_gap.hypot(back_gap) / 2.0 + STAMP_NS)
+        ((out - out_gap, back + back_gap), SAFETY_FACTOR * out_gap.hypot(back_gap) / 2.0 + STAMP_NS)
     }
 }
 
@@ -199,41 +199,41 @@ impl Hulls {
     }
 
     /// The separation of the envelopes at a slope. It is a concave function, and is larger the better the slope fits the points.
-    fn apart(&self, slope: f64) -> f64 {
+    fn separation(&self, slope: f64) -> f64 {
         let (out, back) = self.levels(slope);
         out - back
     }
 
     /// Finds the slope that maximizes the separation, by golden-section search.
-    fn furthest_apart(&self) -> f64 {
+    fn best_slope(&self) -> f64 {
         let golden = (5.0f64.sqrt() - 1.0) / 2.0;
         let mut low = -SLOPE_MAX;
         let mut high = SLOPE_MAX;
         let mut left = high - golden * (high - low);
         let mut right = low + golden * (high - low);
-        let mut at_left = self.apart(left);
-        let mut at_right = self.apart(right);
-        for _ in 0..SECTIONS {
+        let mut at_left = self.separation(left);
+        let mut at_right = self.separation(right);
+        for _ in 0..GOLDEN_SECTIONS {
             if at_left > at_right {
                 (high, right, at_right) = (right, left, at_left);
                 left = high - golden * (high - low);
-                at_left = self.apart(left);
+                at_left = self.separation(left);
             } else {
                 (low, left, at_left) = (left, right, at_right);
                 right = low + golden * (high - low);
-                at_right = self.apart(right);
+                at_right = self.separation(right);
             }
         }
         (low + high) / 2.0
     }
 
     /// Finds the range of slopes whose separation is within `less_by` of that at the best slope, by bisection.
-    fn as_good_as(&self, best: f64, less_by: f64) -> (f64, f64) {
-        let enough = self.apart(best) - less_by;
+    fn slopes_near(&self, best: f64, less_by: f64) -> (f64, f64) {
+        let enough = self.separation(best) - less_by;
         let edge = |mut good: f64, mut bad: f64| {
-            for _ in 0..HALVINGS {
+            for _ in 0..BISECTIONS {
                 let middle = (good + bad) / 2.0;
-                if self.apart(middle) >= enough {
+                if self.separation(middle) >= enough {
                     good = middle;
                 } else {
                     bad = middle;
@@ -260,7 +260,7 @@ fn likely_slope(floors: &Floors, (least, most): (f64, f64), gap: f64) -> f64 {
     let weighed = |number| {
         let slope = least + f64::from(number) * step;
         let (out, back) = floors.levels(slope);
-        (slope, (out - back) / gap - slope.abs() / SLOPE_USUAL)
+        (slope, (out - back) / gap - slope.abs() / SLOPE_PRIOR_SCALE)
     };
     let slopes: Vec<(f64, f64)> = (0..=SLOPES_WEIGHED).map(weighed).collect();
     let highest = slopes.iter().map(|(_, log)| *log).fold(f64::NEG_INFINITY, f64::max);
@@ -293,7 +293,7 @@ fn lower_hull(mut points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
 /// Returns the mean spacing of the lowest of these heights above an envelope.
 fn spacing(above: impl Iterator<Item = f64>) -> f64 {
     let mut above: Vec<f64> = above.collect();
-    let place = LOWEST.min(above.len() - 1);
-    let (_, value, _) = above.select_nth_unstable_by(place, f64::total_cmp);
-    *value / place.max(1) as f64
+    let rank = LOWEST.min(above.len() - 1);
+    let (_, value, _) = above.select_nth_unstable_by(rank, f64::total_cmp);
+    *value / rank.max(1) as f64
 }

@@ -39,7 +39,7 @@ const WILD_MAX: u32 = 5;
 /// The envelope fit is considered when the filter's standard deviation exceeds this, ns.
 const ENVELOPE_FROM_NS: i64 = 15_000;
 /// The most by which the envelope fit and the filter may disagree, in standard deviations of the filter.
-const APART_SIGMAS: i64 = 3;
+const DISAGREEMENT_SIGMAS: i64 = 3;
 /// The number of round trips over which the minimum is taken: two minutes at the slowest cadence.
 const RTT_WINDOW: usize = 512;
 
@@ -148,7 +148,7 @@ impl ClockFilter {
         if let Some(envelope) = &mut self.envelope {
             envelope.observe(burst);
             if scatters {
-                envelope.draw();
+                envelope.refit();
             }
         }
     }
@@ -163,7 +163,7 @@ impl ClockFilter {
     /// may stay changed. The offset estimate is kept, and the drift is learned again.
     pub fn loosen(&mut self, drift_ppb: i64) {
         if let Some(state) = &mut self.state {
-            state.turned_ns_per_s = state.turned_ns_per_s.max(drift_ppb as f64);
+            state.rate_change_ns_per_s = state.rate_change_ns_per_s.max(drift_ppb as f64);
         }
         if drift_ppb > 0 {
             self.envelope.iter_mut().for_each(Envelope::clear);
@@ -191,7 +191,7 @@ impl ClockFilter {
         let apart_ns = fit.map.at(raw_now_ns).since(known.map.at(raw_now_ns)).as_nanos().abs();
         // If the two disagree, the other clock's rate has changed, and the filter is better because it favours recent
         // measurements.
-        if sigma_ns >= known.sigma_ns || apart_ns > APART_SIGMAS * known.sigma_ns {
+        if sigma_ns >= known.sigma_ns || apart_ns > DISAGREEMENT_SIGMAS * known.sigma_ns {
             return Some(known);
         }
         let floor_ns = fit.floor_ns.ceil() as i64;
@@ -226,7 +226,7 @@ struct State {
     covariance: Covariance,
     skew: Skew,
     /// How much the other clock's rate may have changed since the last measurement.
-    turned_ns_per_s: f64,
+    rate_change_ns_per_s: f64,
     wild: u32,
 }
 
@@ -241,7 +241,7 @@ impl State {
             // The minimum round trip is not known yet, and the probe may have been delayed in one direction only.
             covariance: Covariance::start(NOISE_FLOOR_NS + probe.rtt_ns() as f64 / 4.0),
             skew: Skew { offset: probe.rtt_ns() as f64 / 2.0, drift: 0.0 },
-            turned_ns_per_s: 0.0,
+            rate_change_ns_per_s: 0.0,
             wild: 0,
         }
     }
@@ -249,12 +249,12 @@ impl State {
     /// Returns the prediction after `secs` without a measurement.
     fn covariance_after(&self, secs: f64) -> Covariance {
         let known = self.covariance.after(secs);
-        if self.turned_ns_per_s == 0.0 {
+        if self.rate_change_ns_per_s == 0.0 {
             return known;
         }
         // A slewing clock may run at its maximum rate all the time, so its error is systematic and adds linearly to that of the
         // samples. Doubling both variances covers the sum. The offset that it has gained says nothing about its future rate.
-        let sigma = self.turned_ns_per_s / 3.0;
+        let sigma = self.rate_change_ns_per_s / 3.0;
         Covariance {
             offset: 2.0 * (known.offset + (secs * sigma).powi(2)),
             cross: 0.0,
@@ -267,7 +267,7 @@ impl State {
         let raw_ns = probe.raw_middle_ns();
         let secs = (raw_ns - self.map.raw_ns).max(0) as f64 * 1e-9;
         let predicted = self.covariance_after(secs);
-        self.turned_ns_per_s = 0.0;
+        self.rate_change_ns_per_s = 0.0;
         let map = self.map.anchored(raw_ns);
         let innovation_ns = probe.shared_middle().since(map.shared).as_nanos() as f64;
 

@@ -54,11 +54,11 @@ pub struct Audience {
     /// The 95th percentile of the origins' round trips, or 0 if no listener counts.
     rtt_ns: i64,
     /// The median need, or `None` if no listener counts.
-    middle_ns: Option<i64>,
+    median_need_ns: Option<i64>,
     /// Each origin's need beyond its one-way delay, in ascending order, paired with the largest total need up to that element.
     needs: Vec<(i64, i64)>,
     /// The longest one-way delay to an origin that reports no need.
-    silent_way_ns: Option<i64>,
+    unreported_one_way_ns: Option<i64>,
 }
 
 /// The need of a listener that reports none. It sorts after every other need.
@@ -84,24 +84,24 @@ impl Party {
             person.rtt_ns = person.rtt_ns.max(one.rtt_ns);
             person.need = person.need.max(one.need);
         }
-        let mut homes: BTreeMap<Option<Origin>, Vec<Party>> = BTreeMap::new();
+        let mut by_origin: BTreeMap<Option<Origin>, Vec<Party>> = BTreeMap::new();
         for ((origin, _), person) in people {
-            homes.entry(origin).or_default().push(person);
+            by_origin.entry(origin).or_default().push(person);
         }
-        let place = |people: Vec<Party>| {
+        let median_party = |people: Vec<Party>| {
             let rtt_ns = median(people.iter().map(|person| person.rtt_ns))?;
             Some(Party { rtt_ns, need: median(people.iter().map(|person| person.need))? })
         };
-        homes.into_values().filter_map(place).collect()
+        by_origin.into_values().filter_map(median_party).collect()
     }
 
     /// The one-way delay, taken as half of the round trip.
-    fn way_ns(&self) -> i64 {
+    fn one_way_ns(&self) -> i64 {
         self.rtt_ns / 2
     }
 
     fn beyond_and_need_ns(&self) -> (i64, i64) {
-        (self.need.ns.saturating_sub(self.way_ns()), self.need.ns)
+        (self.need.ns.saturating_sub(self.one_way_ns()), self.need.ns)
     }
 }
 
@@ -114,56 +114,60 @@ impl Audience {
     }
 
     /// Like [`Self::of`], but starts from the results of [`Party::of_streams`], which may come from several nodes.
-    pub fn of_parties(mut places: Vec<Party>) -> Self {
-        places.sort_unstable_by_key(|place| place.rtt_ns);
-        let Some(middle_rtt_ns) = median(places.iter().map(|place| place.rtt_ns)) else {
+    pub fn of_parties(mut parties: Vec<Party>) -> Self {
+        parties.sort_unstable_by_key(|party| party.rtt_ns);
+        let Some(median_rtt_ns) = median(parties.iter().map(|party| party.rtt_ns)) else {
             return Self::default();
         };
         // The median is within the limit, so at least one origin remains.
-        let bar = OUTLIER_NS_MIN.max(middle_rtt_ns.saturating_mul(3));
-        places.truncate(places.partition_point(|place| place.rtt_ns <= bar));
+        let rtt_limit_ns = OUTLIER_NS_MIN.max(median_rtt_ns.saturating_mul(3));
+        parties.truncate(parties.partition_point(|party| party.rtt_ns <= rtt_limit_ns));
         // This is the nearest-rank percentile.
-        let rtt_ns = places[(places.len() * 95).div_ceil(100) - 1].rtt_ns.max(0);
-        let unsteady = places.iter().filter(|place| place.need.is_unsteady).count();
-        let all_count = unsteady * 2 >= places.len();
-        places.retain(|place| all_count || !place.need.is_unsteady);
-        let middle_ns = median(places.iter().map(|place| place.need.ns));
-        let (silent, told): (Vec<Party>, Vec<Party>) =
-            places.into_iter().partition(|place| place.need.ns == UNKNOWN_NS);
-        let silent_way_ns = silent.iter().map(Party::way_ns).max();
-        let mut needs: Vec<(i64, i64)> = told.iter().map(Party::beyond_and_need_ns).collect();
+        let rtt_ns = parties[(parties.len() * 95).div_ceil(100) - 1].rtt_ns.max(0);
+        let unsteady = parties.iter().filter(|party| party.need.is_unsteady).count();
+        let all_count = unsteady * 2 >= parties.len();
+        parties.retain(|party| all_count || !party.need.is_unsteady);
+        let median_need_ns = median(parties.iter().map(|party| party.need.ns));
+        let (unreported, reported): (Vec<Party>, Vec<Party>) =
+            parties.into_iter().partition(|party| party.need.ns == UNKNOWN_NS);
+        let unreported_one_way_ns = unreported.iter().map(Party::one_way_ns).max();
+        let mut needs: Vec<(i64, i64)> = reported.iter().map(Party::beyond_and_need_ns).collect();
         needs.sort_unstable();
         let mut longest_ns = 0;
         for (_, need_ns) in &mut needs {
             longest_ns = longest_ns.max(*need_ns);
             *need_ns = longest_ns;
         }
-        Self { rtt_ns, middle_ns, needs, silent_way_ns }
+        Self { rtt_ns, median_need_ns, needs, unreported_one_way_ns }
     }
 
     /// Returns the lead time for a command that changes playback, if a commit takes `commit_ns`.
     pub fn lead(&self, commit_ns: i64) -> Flicks {
         let longest = self.lead_for_unknown(commit_ns);
-        let Some(middle_ns) = self.middle_ns else { return longest };
+        let Some(median_need_ns) = self.median_need_ns else { return longest };
         let commit_ns = commit_ns.max(0);
         let asked_ns_max = commit_ns.saturating_add(ASKED_NS_MAX);
-        let is_heard =
+        let is_granted =
             |(beyond_ns, _): &(i64, i64)| beyond_ns.saturating_add(MARGIN_NS) <= asked_ns_max;
-        let heard = self.needs[..self.needs.partition_point(is_heard)].last();
-        let told_ns = heard.map_or(0, |(_, longest_ns)| longest_ns.saturating_add(MARGIN_NS));
+        let granted = self.needs[..self.needs.partition_point(is_granted)].last();
+        let reported_ns = granted.map_or(0, |(_, longest_ns)| longest_ns.saturating_add(MARGIN_NS));
         // An origin that reports no need gets the most that an origin may ask for.
-        let silent_ns = self.silent_way_ns.map_or(0, |way_ns| way_ns.saturating_add(asked_ns_max));
-        let explained_ns = (self.rtt_ns / 2).saturating_add(commit_ns);
-        let lead_ns =
-            told_ns.max(silent_ns).max(middle_ns.saturating_add(MARGIN_NS)).max(explained_ns);
+        let unreported_ns = self
+            .unreported_one_way_ns
+            .map_or(0, |one_way_ns| one_way_ns.saturating_add(asked_ns_max));
+        let measured_ns = (self.rtt_ns / 2).saturating_add(commit_ns);
+        let lead_ns = reported_ns
+            .max(unreported_ns)
+            .max(median_need_ns.saturating_add(MARGIN_NS))
+            .max(measured_ns);
         Flicks::from_nanos(lead_ns.min(longest.as_nanos()))
     }
 
     /// Returns the lead time for listeners whose needs are unknown: `clamp(250 ms + 1.5 × round trip + recent commit time,
     /// 400 ms, 3 s)`. This is also enough to fetch the beginning of a song.
     pub fn lead_for_unknown(&self, commit_ns: i64) -> Flicks {
-        let way_ns = self.rtt_ns.saturating_mul(3).saturating_div(2);
-        let ready_ns = way_ns.saturating_add(commit_ns.max(0)).saturating_add(READY_NS);
+        let network_ns = self.rtt_ns.saturating_mul(3).saturating_div(2);
+        let ready_ns = network_ns.saturating_add(commit_ns.max(0)).saturating_add(READY_NS);
         Flicks::from_nanos(ready_ns.clamp(UNKNOWN_NS_MIN, LEAD_NS_MAX))
     }
 }
@@ -181,9 +185,9 @@ mod tests {
     use super::*;
 
     /// A stream of `user` from the origin with this number.
-    fn stream(place: u8, user: &str, rtt_ms: i64) -> Stream<'_> {
+    fn stream(origin: u8, user: &str, rtt_ms: i64) -> Stream<'_> {
         let rtt_ns = rtt_ms.saturating_mul(MILLIS);
-        Stream { origin: Some(Origin([place; 8])), user, has_sound: true, rtt_ns, need: None }
+        Stream { origin: Some(Origin([origin; 8])), user, has_sound: true, rtt_ns, need: None }
     }
 
     /// The lead time for streams that report no need.
@@ -193,51 +197,55 @@ mod tests {
     }
 
     /// One stream for each round trip, each from a different origin.
-    fn apart(rtts_ms: &[i64]) -> Vec<Stream<'static>> {
-        (0..).zip(rtts_ms).map(|(place, rtt)| stream(place, "ann", *rtt)).collect()
+    fn from_distinct_origins(rtts_ms: &[i64]) -> Vec<Stream<'static>> {
+        (0..).zip(rtts_ms).map(|(origin, rtt)| stream(origin, "ann", *rtt)).collect()
     }
 
     #[test]
-    fn near_listeners_get_the_least_and_far_ones_get_time() {
+    fn the_lead_grows_from_its_minimum_with_the_round_trip() {
         assert_eq!(lead_ms(&[], 0), 400);
-        assert_eq!(lead_ms(&apart(&[1, 2, 1]), 5), 400);
-        assert_eq!(lead_ms(&apart(&[200]), 10), 250 + 300 + 10);
-        assert_eq!(lead_ms(&apart(&[200, 180, 10]), 0), 250 + 300);
+        assert_eq!(lead_ms(&from_distinct_origins(&[1, 2, 1]), 5), 400);
+        assert_eq!(lead_ms(&from_distinct_origins(&[200]), 10), 250 + 300 + 10);
+        assert_eq!(lead_ms(&from_distinct_origins(&[200, 180, 10]), 0), 250 + 300);
     }
 
     #[test]
-    fn one_far_place_of_many_is_left_out() {
-        assert_eq!(lead_ms(&apart(&[20, 20, 20, 2000]), 0), 400);
-        assert_eq!(lead_ms(&apart(&[900]), 0), 250 + 1350, "alone, it is the median");
-        let near_three_medians = lead_ms(&apart(&[300, 300, 300, 800]), 0);
+    fn one_distant_origin_among_many_is_ignored() {
+        assert_eq!(lead_ms(&from_distinct_origins(&[20, 20, 20, 2000]), 0), 400);
+        assert_eq!(
+            lead_ms(&from_distinct_origins(&[900]), 0),
+            250 + 1350,
+            "alone, it is the median"
+        );
+        let near_three_medians = lead_ms(&from_distinct_origins(&[300, 300, 300, 800]), 0);
         assert_eq!(near_three_medians, 250 + 1200, "800 ms is below three medians");
     }
 
     #[test]
-    fn who_has_no_sound_has_no_say() {
+    fn listeners_without_audio_are_ignored() {
         let honest = stream(1, "ann", 20);
-        let silent = |place| Stream { has_sound: false, ..stream(place, "eve", 2000) };
+        let silent = |origin| Stream { has_sound: false, ..stream(origin, "eve", 2000) };
         assert_eq!(lead_ms(&[honest, silent(2), silent(3), silent(4)], 0), 400);
         assert_eq!(lead_ms(&[silent(2), silent(3)], 0), 400);
     }
 
     #[test]
-    fn streams_of_one_person_are_one_person_and_people_of_one_place_have_one_say() {
+    fn each_person_and_each_origin_counts_once() {
         let names = ["a", "b", "c", "d", "e", "f", "g", "h"];
         let lying = names.map(|user| stream(9, user, 10_000));
         // Eight dishonest users with different names share one origin. They face one or two origins with one listener each.
-        for honest in [vec![stream(1, "ann", 20)], apart(&[20, 60])] {
+        for honest in [vec![stream(1, "ann", 20)], from_distinct_origins(&[20, 60])] {
             let all: Vec<_> = honest.iter().copied().chain(lying).collect();
             assert_eq!(lead_ms(&all, 0), lead_ms(&honest, 0));
         }
         let eight_streams = [stream(9, "eve", 10_000); 8];
         let at_home = ["ann", "bob", "cid"].map(|user| stream(9, user, 20));
         let all: Vec<_> = at_home.into_iter().chain(eight_streams).collect();
-        assert_eq!(lead_ms(&all, 0), 400, "one of the four people of that place");
+        assert_eq!(lead_ms(&all, 0), 400, "one of the four people at that origin");
     }
 
     #[test]
-    fn a_minority_of_a_place_does_not_move_it() {
+    fn a_minority_at_an_origin_does_not_change_its_value() {
         let at = |rtts: &[i64]| {
             let names = ["a", "b", "c", "d", "e"];
             let people: Vec<_> =
@@ -255,8 +263,8 @@ mod tests {
     }
 
     #[test]
-    fn the_most_is_three_seconds() {
-        assert_eq!(lead_ms(&apart(&[60_000]), 0), 3000);
+    fn the_lead_is_at_most_three_seconds() {
+        assert_eq!(lead_ms(&from_distinct_origins(&[60_000]), 0), 3000);
         assert_eq!(lead_ms(&[], 60_000), 3000);
         let absurd = [i64::MAX, i64::MAX, i64::MIN].map(|rtt| stream(1, "ann", rtt));
         assert_eq!(lead_ms(&absurd, i64::MAX), 3000);

@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn the_clock_with_the_smallest_bound_runs_on() {
+    fn the_running_clock_with_the_smallest_bound_is_chosen() {
         let readings =
             [stopped(900), running(500, 9_000), running(501, 4_000), running(502, 6_000)];
         let Found::Now(best, doubt) = judge(&readings, &committed(), at(400), 2 * SECOND_NS) else {
@@ -169,16 +169,16 @@ mod tests {
 
     #[test]
     fn of_clocks_that_stopped_the_middle_one_counts() {
-        let judge = |readings: &[Reading]| judge(readings, &committed(), at(0), SECOND_NS);
-        assert_eq!(judge(&[stopped(500)]), at_least(500), "it doesn't run");
-        assert_eq!(judge(&[stopped(480), stopped(500)]), at_least(500));
-        assert_eq!(judge(&[stopped(9_000_000), stopped(499), stopped(500)]), at_least(500));
-        assert_eq!(judge(&[stopped(3), stopped(500), stopped(499)]), at_least(499));
-        assert_eq!(judge(&[]), Found::Nothing);
+        let choose = |readings: &[Reading]| judge(readings, &committed(), at(0), SECOND_NS);
+        assert_eq!(choose(&[stopped(500)]), at_least(500), "it doesn't run");
+        assert_eq!(choose(&[stopped(480), stopped(500)]), at_least(500));
+        assert_eq!(choose(&[stopped(9_000_000), stopped(499), stopped(500)]), at_least(500));
+        assert_eq!(choose(&[stopped(3), stopped(500), stopped(499)]), at_least(499));
+        assert_eq!(choose(&[]), Found::Nothing);
     }
 
     #[test]
-    fn another_epochs_clock_says_nothing() {
+    fn clocks_of_other_epochs_are_ignored() {
         for epoch in [0, 2, 4] {
             let running = Reading { epoch, ..running(500, 1) };
             let stopped = Reading { epoch, ..stopped(500) };
@@ -188,14 +188,15 @@ mod tests {
 
     #[test]
     fn an_exchange_counts_with_half_its_round_trip() {
-        let said = running(500, 4_000).to_wire();
-        let reading = Reading::answered(SECOND_NS, &said, SECOND_NS + 600).expect("it can be");
+        let reply = running(500, 4_000).to_wire();
+        let reading =
+            Reading::answered(SECOND_NS, &reply, SECOND_NS + 600).expect("the reply is valid");
         assert_eq!((reading.raw_ns, reading.shared), (SECOND_NS + 300, at(500)));
         assert_eq!(reading.doubt, Doubt::new(4_301, 1_000 + CRYSTALS_APART_PPB));
         assert_eq!(reading.reference, committed());
-        let wild = ReadClockReply { shared: i64::MIN, ..said };
-        assert!(Reading::answered(0, &wild, 1).is_err());
-        let nameless = ReadClockReply { shared: 1, epoch: 0, ..said };
-        assert!(!Reading::answered(0, &nameless, 1).expect("it can be").continued);
+        let out_of_range = ReadClockReply { shared: i64::MIN, ..reply };
+        assert!(Reading::answered(0, &out_of_range, 1).is_err());
+        let without_epoch = ReadClockReply { shared: 1, epoch: 0, ..reply };
+        assert!(!Reading::answered(0, &without_epoch, 1).expect("the reply is valid").continued);
     }
 }

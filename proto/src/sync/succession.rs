@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn another_epoch_begins_anew() {
+    fn a_new_epoch_resets_the_bound() {
         let [_, _, third] = three();
         let bumped = third.followed_by(&opened(2, 10, 50, 0, 0));
         assert_eq!((bumped.epoch, bumped.term, bumped.doubt), (2, 10, Doubt::default()));
@@ -162,11 +162,11 @@ mod tests {
     }
 
     #[test]
-    fn numbers_from_outside_only_saturate() {
+    fn extreme_inputs_saturate() {
         let mut succession = Succession { since: at(-1_000_000_000), ..Succession::default() };
-        for wild in [i64::MIN, -1, i64::MAX, 0, i64::MAX] {
-            let wild = log::ClockEpoch { since: wild, ..opened(1, 1, 0, wild, wild) };
-            let next = succession.followed_by(&wild);
+        for extreme in [i64::MIN, -1, i64::MAX, 0, i64::MAX] {
+            let extreme = log::ClockEpoch { since: extreme, ..opened(1, 1, 0, extreme, extreme) };
+            let next = succession.followed_by(&extreme);
             assert!(next.since >= succession.since);
             assert!(next.doubt.bound_ns >= succession.doubt.bound_ns);
             assert!(next.doubt_from(&succession, SharedTime(i64::MAX)).bound_ns >= 0);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use proptest::prelude::*;
 
 use super::super::queue::steps_of;
-use super::super::shuffle::drawn;
+use super::super::shuffle::sort_key;
 use super::super::tests::{Attempt, Edit, FLICK, attempts};
 use super::super::{Room, Turnover};
 use crate::event::{Entry, Event, EventKind, Repeat, Song};
@@ -16,13 +16,13 @@ use crate::time::{Flicks, SharedTime};
 use crate::wire::v1::Track;
 
 /// The naive implementation, with the upcoming entries and the other state of a room that levelling needs.
-struct Plain {
+struct Naive {
     upcoming: Vec<Entry>,
     current: Option<Entry>,
     begun: BTreeSet<EntryId>,
 }
 
-impl Plain {
+impl Naive {
     fn of(room: &Room) -> Self {
         let upcoming = room.upcoming.iter().collect();
         let current = room.current().cloned();
@@ -92,7 +92,7 @@ impl Plain {
             }
             EventKind::Cleared => self.upcoming.clear(),
             EventKind::Shuffled { seed } => {
-                self.upcoming.sort_by_key(|entry| drawn(*seed, entry.id));
+                self.upcoming.sort_by_key(|entry| sort_key(*seed, entry.id));
                 (0..self.upcoming.len()).for_each(|at| self.level(at));
             }
             EventKind::WentBack { .. } => {
@@ -109,27 +109,27 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1000))]
 
     #[test]
-    fn the_gains_are_those_of_the_plain_rule(attempts in attempts()) {
-        gains_are_plain(attempts)?;
+    fn the_gains_match_the_naive_implementation(attempts in attempts()) {
+        check_gains(attempts)?;
     }
 }
 
-fn gains_are_plain(attempts: Vec<Attempt>) -> Result<(), TestCaseError> {
+fn check_gains(attempts: Vec<Attempt>) -> Result<(), TestCaseError> {
     let mut room = Room::begin(&FLICK.begin()).expect("a Created event");
     let mut stamp = 0;
     for attempt in attempts {
         stamp += attempt.wait;
         let at = FLICK.instant(stamp + attempt.lead).max(room.last_effective());
-        let Some(kind) = FLICK.judge(&room, &attempt.edit, stamp, at) else { continue };
+        let Some(kind) = FLICK.event_for(&room, &attempt.edit, stamp, at) else { continue };
         // Repeated songs keep their gains, so levelling does not apply to them.
         if matches!(kind, EventKind::EpochBumped { .. } | EventKind::RepeatChanged { .. }) {
             continue;
         }
-        room.play_on(at, &mut Turnover::default());
-        let mut plain = Plain::of(&room);
-        plain.change(&kind);
+        room.advance_to(at, &mut Turnover::default());
+        let mut naive = Naive::of(&room);
+        naive.change(&kind);
         room.append(kind, &"ann".into(), FLICK.instant(stamp), at, &mut Turnover::default());
-        prop_assert_eq!(room.upcoming.iter().collect::<Vec<_>>(), plain.upcoming);
+        prop_assert_eq!(room.upcoming.iter().collect::<Vec<_>>(), naive.upcoming);
         let again = Room::from_wire(&room.to_wire()).expect("its own snapshot");
         prop_assert_eq!(&again, &room);
         // Continue with the restored room, as a node that loaded a snapshot would.
@@ -148,17 +148,17 @@ fn what_has_begun_keeps_its_gain_when_it_is_moved() {
         (3, Edit::Back),
         (0, Edit::Move(1, None)),
     ];
-    let attempts = edits.map(|(lead, edit)| Attempt { wait: 0, lead, edit, pauses: Vec::new() });
-    gains_are_plain(attempts.into()).expect("as by the plain rule");
+    let attempts = edits.map(|(lead, edit)| Attempt { wait: 0, lead, edit, advances: Vec::new() });
+    check_gains(attempts.into()).expect("the gains match the naive implementation");
 }
 
 /// A room whose queue holds one album of one-second songs, each louder than the previous one.
-struct Long {
+struct LongQueue {
     room: Room,
     queued: u64,
 }
 
-impl Long {
+impl LongQueue {
     fn new(entries: u64) -> Self {
         let created = Event {
             revision: Revision(1),
@@ -235,8 +235,8 @@ impl Long {
 
 #[test]
 fn an_edit_of_ten_thousand_entries_of_one_album_is_little_work() {
-    let few = Long::new(100).costs();
-    let many = Long::new(10_000).costs();
+    let few = LongQueue::new(100).costs();
+    let many = LongQueue::new(10_000).costs();
     for ((name, few), (_, many)) in few.into_iter().zip(many) {
         println!("{name}: {few} nodes of 100, {many} of 10,000");
         // The logarithm of 10,000 is twice that of 100. An edit splits and joins the tree some dozen times.

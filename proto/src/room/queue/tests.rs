@@ -40,7 +40,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 
 proptest! {
     #[test]
-    fn it_is_a_list(steps in steps()) {
+    fn the_queue_behaves_like_a_vec(steps in steps()) {
         let mut queue = Queue::default();
         let mut list = Vec::<Entry>::new();
         let mut popped = None;
@@ -101,7 +101,7 @@ fn an_entry_is_in_the_queue_once() {
 }
 
 #[test]
-fn labels_are_given_out_anew_when_they_run_out() {
+fn entries_are_relabelled_when_labels_run_out() {
     let mut queue: Queue = [entry(1, 5), entry(2, 5)].into_iter().collect();
     // Each insertion just before entry 2 halves the gap between the labels there.
     for id in 3..1000 {

@@ -32,7 +32,7 @@ struct Node {
     len: usize,
     length: Flicks,
     /// The minimum of the entries' own gains, which is the gain of the loudest entry.
-    least: Option<Gain>,
+    min_gain: Option<Gain>,
     /// The bytes that the entries do not share with their tracks.
     own_bytes: u64,
     /// Whether all entries of the subtree are from one album.
@@ -57,8 +57,8 @@ impl Tree {
     }
 
     /// The minimum of the songs' own gains.
-    pub fn least(&self) -> Option<Gain> {
-        self.node().and_then(|node| node.least)
+    pub fn min_gain(&self) -> Option<Gain> {
+        self.node().and_then(|node| node.min_gain)
     }
 
     /// Builds a tree from `count` slots with increasing labels.
@@ -151,29 +151,29 @@ impl Tree {
     }
 
     /// Counts the consecutive entries from this album at the start of the sequence.
-    pub fn first_of_album(&self, album: Album<'_>) -> usize {
+    pub fn album_prefix_len(&self, album: Album<'_>) -> usize {
         let Some(node) = self.node() else { return 0 };
         if node.is_one_album {
             return if node.slot.entry.from_album() == Some(album) { node.len } else { 0 };
         }
-        let left = node.left.first_of_album(album);
+        let left = node.left.album_prefix_len(album);
         if left < node.left.len() || node.slot.entry.from_album() != Some(album) {
             return left;
         }
-        left + 1 + node.right.first_of_album(album)
+        left + 1 + node.right.album_prefix_len(album)
     }
 
     /// Counts the consecutive entries from this album at the end of the sequence.
-    pub fn last_of_album(&self, album: Album<'_>) -> usize {
+    pub fn album_suffix_len(&self, album: Album<'_>) -> usize {
         let Some(node) = self.node() else { return 0 };
         if node.is_one_album {
             return if node.slot.entry.from_album() == Some(album) { node.len } else { 0 };
         }
-        let right = node.right.last_of_album(album);
+        let right = node.right.album_suffix_len(album);
         if right < node.right.len() || node.slot.entry.from_album() != Some(album) {
             return right;
         }
-        right + 1 + node.left.last_of_album(album)
+        right + 1 + node.left.album_suffix_len(album)
     }
 
     /// Splits the sequence into the entries before index `at` and the rest.
@@ -282,7 +282,7 @@ fn node(left: Tree, slot: Slot, right: Tree) -> Tree {
     };
     let is_one_album = album.is_some() && is_same(below_left) && is_same(below_right);
     let own = slot.entry.own_gain.into_iter();
-    let least = own.chain(left.least()).chain(right.least()).min();
+    let min_gain = own.chain(left.min_gain()).chain(right.min_gain()).min();
     let length = left.length() + slot.entry.length() + right.length();
     let len = left.len() + 1 + right.len();
     let own_bytes = left.own_bytes() + slot.entry.own_bytes() + right.own_bytes();
@@ -293,7 +293,7 @@ fn node(left: Tree, slot: Slot, right: Tree) -> Tree {
         right,
         len,
         length,
-        least,
+        min_gain,
         own_bytes,
         is_one_album,
         gain,

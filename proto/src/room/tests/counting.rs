@@ -19,8 +19,8 @@ pub(super) struct Counting {
 
 impl Counting {
     /// Advances by one flick.
-    pub(super) fn pass(&mut self, stands: bool) {
-        let playing = self.current.filter(|_| self.playing && !stands);
+    pub(super) fn step(&mut self, is_interrupted: bool) {
+        let playing = self.current.filter(|_| self.playing && !is_interrupted);
         let Some((id, length)) = playing else { return };
         let current = Some(id);
         self.position += 1;
@@ -54,10 +54,10 @@ impl Counting {
 
     fn begin(&mut self, entry: Option<(EntryId, i64)>) {
         (self.current, self.position) = (entry, 0);
-        self.name_round();
+        self.reserve_round_id();
     }
 
-    fn name_round(&mut self) {
+    fn reserve_round_id(&mut self) {
         self.round = None;
         if self.repeat != Repeat::Off && self.current.is_some() {
             self.ids += 1;
@@ -77,7 +77,7 @@ impl Counting {
         self.upcoming.insert(index.unwrap_or(self.upcoming.len()), entry);
     }
 
-    pub(super) fn happen(&mut self, kind: &EventKind) {
+    pub(super) fn apply(&mut self, kind: &EventKind) {
         let current = self.current.map(|(id, _)| id);
         match *kind {
             EventKind::Created { .. }
@@ -130,12 +130,12 @@ impl Counting {
                 self.playing = true;
             }
             EventKind::Shuffled { seed } => {
-                self.upcoming.sort_by_key(|(id, _)| shuffle::drawn(seed, *id));
+                self.upcoming.sort_by_key(|(id, _)| shuffle::sort_key(seed, *id));
             }
             EventKind::RepeatChanged { repeat } => {
                 let before = std::mem::replace(&mut self.repeat, repeat);
                 if before == Repeat::Off || repeat == Repeat::Off {
-                    self.name_round();
+                    self.reserve_round_id();
                 }
             }
         }

@@ -9,23 +9,23 @@ pub(super) struct Handover {
     from: u64,
     /// The raw clock at the old leader's last reply, and at the first reply of another leader, ns.
     heard_raw_ns: i64,
-    back_raw_ns: Option<i64>,
+    new_leader_raw_ns: Option<i64>,
 }
 
 impl Handover {
     /// Starts a handover from a node that last replied at `heard_raw_ns`.
     pub fn new(from: u64, heard_raw_ns: i64) -> Self {
-        Self { from, heard_raw_ns, back_raw_ns: None }
+        Self { from, heard_raw_ns, new_leader_raw_ns: None }
     }
 
     /// Records when a new leader first replied.
-    pub fn back(&mut self, raw_ns: i64) {
-        self.back_raw_ns.get_or_insert(raw_ns);
+    pub fn note_new_leader(&mut self, raw_ns: i64) {
+        self.new_leader_raw_ns.get_or_insert(raw_ns);
     }
 
     /// Completes the handover to `to`, and returns the change to report, or `None` if the same node leads again. `clocks` holds
     /// the old and the new reference, unless their times are unrelated.
-    pub fn over(
+    pub fn finish(
         self,
         to: u64,
         raw_now_ns: i64,
@@ -42,8 +42,8 @@ impl Handover {
                 bound_ns: old.bound_ns() + new.bound_ns(),
             })
         });
-        let back_raw_ns = self.back_raw_ns.unwrap_or(raw_now_ns);
-        let silent_ns = back_raw_ns - self.heard_raw_ns;
+        let new_leader_raw_ns = self.new_leader_raw_ns.unwrap_or(raw_now_ns);
+        let silent_ns = new_leader_raw_ns - self.heard_raw_ns;
         Some(LeaderChange::HandedOver { from: self.from, to, silent_ns, moved })
     }
 }

@@ -46,7 +46,7 @@ const WARM_PAUSE: Duration = Duration::from_secs(10);
 /// While there is no leader, each node is asked this often whether it leads.
 const SEARCH_PAUSE: Duration = Duration::from_millis(100);
 /// The delay before retrying an unreachable node.
-const AWAY_PAUSE: Duration = Duration::from_secs(2);
+const UNREACHABLE_PAUSE: Duration = Duration::from_secs(2);
 
 /// Probes that are sent at even intervals, without waiting for replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,7 +94,7 @@ impl Prober {
     /// Returns the delay before reconnecting after a missed reply. Callers shorten it by a random amount, so that listeners who
     /// lost the same node do not all reconnect at once.
     pub fn retry_pause(policy: ProbePolicy) -> Duration {
-        if policy.leader.is_none() { SEARCH_PAUSE } else { AWAY_PAUSE }
+        if policy.leader.is_none() { SEARCH_PAUSE } else { UNREACHABLE_PAUSE }
     }
 
     /// Begins a burst at a raw reading. Returns the time from then until the next burst is due, unless the policy changes.

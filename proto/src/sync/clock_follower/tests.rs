@@ -110,7 +110,7 @@ fn only_the_leader_of_the_highest_term_is_believed() {
 }
 
 #[test]
-fn a_lost_leader_is_held_over_and_the_next_one_let_in_without_a_step() {
+fn a_lost_leader_is_held_over_and_the_next_one_causes_no_step() {
     let mut listener = Listener::new();
     (0..4).for_each(|_| listener.hears(source(1, 1, 1), &truth(0)));
     listener.listens_for_long();
@@ -121,7 +121,7 @@ fn a_lost_leader_is_held_over_and_the_next_one_let_in_without_a_step() {
     (0..4).for_each(|_| listener.hears(source(2, 2, 1), &truth(2 * MILLI)));
     assert!(listener.off_by(&truth(0)).abs() < 100_000);
     let bound_ns = listener.published().bound_ns;
-    assert!(bound_ns > 1_500_000, "the bound must own up to it: {bound_ns}");
+    assert!(bound_ns > 1_500_000, "the bound must include the offset: {bound_ns}");
     // Each change is reported once, and the handover carries its measurements.
     let [first, lost, next, handed_over] = listener.changes[..] else {
         panic!("{:?}", listener.changes)
@@ -158,7 +158,7 @@ fn a_noisy_first_estimate_of_the_next_leader_does_not_move_the_time() {
 }
 
 #[test]
-fn a_coarse_first_estimate_is_put_right_at_once() {
+fn a_coarse_first_estimate_is_corrected_by_a_step() {
     let mut listener = Listener::new();
     listener.hears(source(1, 1, 1), &truth(8 * MILLI));
     listener.sounding = true;
@@ -237,11 +237,11 @@ fn a_node_that_leads_again_with_another_map_is_measured_anew() {
         assert!(is_honest, "{off_ns} ns off, {published:?}");
     }
     assert_eq!(listener.published().source.term, 2, "the new map is used");
-    assert!(listener.off_by(&truth(0)).abs() < 100_000, "it is let in without a step");
+    assert!(listener.off_by(&truth(0)).abs() < 100_000, "the offset is slewed, not stepped");
 }
 
 #[test]
-fn a_follower_that_drew_near_another_leader_is_not_believed_to_run_evenly() {
+fn the_bound_covers_a_follower_that_slewed_towards_another_leader() {
     let mut listener = Listener::new();
     // The node is measured for a minute as a follower.
     for _ in 0..6 {
@@ -287,29 +287,29 @@ fn a_leader_with_two_addresses_is_lost_with_the_one_that_is_asked() {
 }
 
 /// For each burst to the leader, returns its number of probes and the time from its start until the next burst, ms.
-fn paces(eager: bool, bursts: usize) -> Vec<(usize, u128)> {
+fn schedule(eager: bool, bursts: usize) -> Vec<(usize, u128)> {
     let policy = ProbePolicy { leader: Some(link(1)), eager, urgent: false };
     let mut prober = Prober::new(link(1));
     let quick = Probe { sent_ns: 0, received: SharedTime(0), replied: SharedTime(0), back_ns: 1 };
-    let mut pace = || {
+    let mut burst = || {
         let pause = prober.begin(policy, 0);
         let answers = (1..).find(|_| prober.take(quick, TimeReply::default()).is_some());
         (answers.expect("a burst ends"), pause.as_millis())
     };
-    (0..bursts).map(|_| pace()).collect()
+    (0..bursts).map(|_| burst()).collect()
 }
 
 #[test]
 fn a_leader_is_asked_quickly_at_first_and_more_often_where_round_trips_scatter() {
-    let calm = paces(false, 18);
+    let calm = schedule(false, 18);
     assert_eq!(calm[..3], [(8, 150); 3]);
     assert_eq!(calm[3..15], [(8, 1000); 12]);
     assert_eq!(calm[15..], [(1, 1000), (8, 1000), (1, 1000)]);
-    for steady in paces(false, 48)[32..].chunks(8) {
+    for steady in schedule(false, 48)[32..].chunks(8) {
         assert_eq!((steady[0], &steady[1..]), ((8, 1000), &[(1, 1000); 7][..]));
     }
-    let eager = paces(true, 202);
-    assert!(eager[..200].iter().all(|pace| *pace == (8, 200)));
+    let eager = schedule(true, 202);
+    assert!(eager[..200].iter().all(|burst| *burst == (8, 200)));
     assert_eq!(eager[200..], [(8, 500); 2]);
 }
 
@@ -341,7 +341,7 @@ fn others_are_asked_seldom_unless_nobody_leads() {
 #[test]
 fn a_burst_over_a_long_path_ends_early_with_two_probes() {
     let mut prober = Prober::new(link(1));
-    assert_eq!(prober.reply_timeout().as_secs(), 5, "how far away it is has to be found out first");
+    assert_eq!(prober.reply_timeout().as_secs(), 5, "the round trip is not known yet");
     prober.begin(ProbePolicy { leader: Some(link(1)), eager: false, urgent: false }, 0);
     let instant = SharedTime(0);
     let slow =
@@ -355,7 +355,7 @@ fn a_burst_over_a_long_path_ends_early_with_two_probes() {
 }
 
 #[test]
-fn what_was_asked_before_a_sleep_does_not_count() {
+fn probes_from_before_a_sleep_are_discarded() {
     let mut prober = Prober::new(link(1));
     prober.begin(ProbePolicy { leader: Some(link(1)), eager: false, urgent: false }, 0);
     let instant = SharedTime(0);

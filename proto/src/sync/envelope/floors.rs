@@ -63,7 +63,7 @@ impl Floor {
     /// The level above which evenly spaced points would have the same soft minimum as these.
     fn level(&self, slope: f64, soft_ns: f64) -> f64 {
         let levels = self.lowest.iter().map(|(secs, ns)| ns - slope * secs);
-        let even = (1..=self.lowest.len()).map(|place| place as f64 * self.spacing_ns);
+        let even = (1..=self.lowest.len()).map(|rank| rank as f64 * self.spacing_ns);
         soft_minimum(levels, soft_ns) - soft_minimum(even, soft_ns)
     }
 }

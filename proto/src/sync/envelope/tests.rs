@@ -2,7 +2,7 @@ use super::*;
 use crate::time::SharedTime;
 
 /// Returns a pseudo-random number in 0..1.
-fn dice(n: u64) -> f64 {
+fn uniform(n: u64) -> f64 {
     let mixed = (n ^ 0x51_7C_C1).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     let mixed = (mixed ^ mixed >> 31).wrapping_mul(0x94D0_49BB_1331_11EB);
     (mixed >> 11) as f64 / (1u64 << 53) as f64
@@ -14,7 +14,7 @@ fn probes(ppm: f64, every_ns: i64, count: u64, seed: u64) -> Vec<Probe> {
         let ns = 7_000_000_000.0 + true_ns as f64 * (1.0 + ppm * 1e-6);
         SharedTime(Flicks::from_nanos(ns.round() as i64).0)
     };
-    let delay = |n: u64| (10e6 + 20e6 * dice(seed.wrapping_mul(7919) + n)) as i64;
+    let delay = |n: u64| (10e6 + 20e6 * uniform(seed.wrapping_mul(7919) + n)) as i64;
     (0..count)
         .map(|n| {
             let sent_ns = 1_000_000_000 + n as i64 * every_ns;
@@ -28,15 +28,15 @@ fn probes(ppm: f64, every_ns: i64, count: u64, seed: u64) -> Vec<Probe> {
 }
 
 #[test]
-fn a_path_that_scatters_by_20_ms_is_seen_through_to_a_tenth_of_one() {
+fn jitter_of_20_ms_leaves_a_submillisecond_error() {
     let mut within = 0;
     let mut worst = 0.0f64;
     for seed in 0..200 {
-        let ppm = 200.0 * dice(seed + 77) - 100.0;
+        let ppm = 200.0 * uniform(seed + 77) - 100.0;
         let taken = probes(ppm, 60_000_000, 1000, seed);
         let mut envelope = Envelope::default();
         taken.chunks(8).for_each(|burst| envelope.observe(burst));
-        envelope.draw();
+        envelope.refit();
         let fit = envelope.fit().expect("there is enough");
         let raw_ns = taken[999].back_ns;
         let truth = 7_000_000_000.0 + raw_ns as f64 * (1.0 + ppm * 1e-6);
@@ -57,7 +57,7 @@ fn error_after(count: u64, ppm: f64) -> (f64, f64) {
     for seed in 0..200 {
         let mut envelope = Envelope::default();
         envelope.observe(&probes(ppm, 45_000_000, count, seed));
-        envelope.draw();
+        envelope.refit();
         let fit = envelope.fit().expect("there is enough");
         let truth = 7_000_000_000.0 + fit.map.raw_ns as f64 * (1.0 + ppm * 1e-6);
         let error = fit.map.shared.as_nanos() as f64 - truth;
@@ -68,7 +68,7 @@ fn error_after(count: u64, ppm: f64) -> (f64, f64) {
 }
 
 #[test]
-fn the_first_seconds_tell_much_and_an_unusual_crystal_is_within_the_sigma() {
+fn early_fits_are_accurate_and_sigma_covers_an_unusual_crystal() {
     for (count, ppm, most_ns) in
         [(25, 20.0, 800e3), (220, 0.0, 100e3), (220, 20.0, 120e3), (220, 150.0, 450e3)]
     {
@@ -80,7 +80,7 @@ fn the_first_seconds_tell_much_and_an_unusual_crystal_is_within_the_sigma() {
 
 #[test]
 fn slow_wake_ups_blur_the_floor_and_the_line_is_still_good() {
-    let wake_up_ns = |n: u64| (-125e3 * (dice(2 * n) * dice(2 * n + 1)).ln()) as i64;
+    let wake_up_ns = |n: u64| (-125e3 * (uniform(2 * n) * uniform(2 * n + 1)).ln()) as i64;
     let mut squares = 0.0;
     for seed in 0..200 {
         let mut taken = probes(0.0, 25_000_000, 1600, seed);
@@ -90,7 +90,7 @@ fn slow_wake_ups_blur_the_floor_and_the_line_is_still_good() {
         }
         let mut envelope = Envelope::default();
         envelope.observe(&taken);
-        envelope.draw();
+        envelope.refit();
         let map = envelope.fit().expect("there is enough").map;
         squares += ((map.shared.as_nanos() - 7_000_000_000 - map.raw_ns) as f64).powi(2) / 200.0;
     }
@@ -113,12 +113,12 @@ fn an_envelope_touches_the_hull_and_nothing_else() {
 }
 
 #[test]
-fn with_too_little_there_is_no_line() {
+fn too_few_exchanges_give_no_fit() {
     let mut envelope = Envelope::default();
     envelope.observe(&probes(0.0, 60_000_000, 12, 1));
-    envelope.draw();
+    envelope.refit();
     assert!(envelope.fit().is_none());
     envelope.observe(&probes(0.0, 1_000_000, 200, 1));
-    envelope.draw();
+    envelope.refit();
     assert!(envelope.fit().is_none());
 }

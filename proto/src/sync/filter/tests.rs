@@ -81,7 +81,7 @@ fn a_jittery_path_is_known_within_a_millisecond() {
 
 /// The bound must cover a worst-case sample error followed by slewing at the maximum rate.
 #[test]
-fn what_a_slewed_clock_did_adds_to_what_the_samples_were_off_by() {
+fn the_bound_covers_sample_error_plus_slew() {
     let mut path = Path::new(100_000, 10_000.0, 0.0);
     let mut filter = ClockFilter::default();
     for step in 0..5 {
@@ -98,36 +98,36 @@ fn what_a_slewed_clock_did_adds_to_what_the_samples_were_off_by() {
 }
 
 #[test]
-fn a_rate_that_changes_is_covered_if_that_is_said() {
+fn the_bound_covers_a_rate_change_after_loosen() {
     let mut path = Path::new(100_000, 10_000.0, 85e-6);
     let mut filter = ClockFilter::default();
     for step in 0..5 {
         filter.observe(&path.burst(step * 2_000_000_000));
     }
-    let turn_ns = 10_000_000_000;
-    path.truth = SharedMap { drift: 0.0, ..path.truth.anchored(turn_ns) };
-    let mut told = filter.clone();
-    told.loosen(90_000);
+    let change_ns = 10_000_000_000;
+    path.truth = SharedMap { drift: 0.0, ..path.truth.anchored(change_ns) };
+    let mut loosened = filter.clone();
+    loosened.loosen(90_000);
     let mut errors = Vec::new();
-    for filter in [&mut filter, &mut told] {
+    for filter in [&mut filter, &mut loosened] {
         let mut path = Path { truth: path.truth, ..Path::new(100_000, 10_000.0, 0.0) };
         for step in 0..10 {
-            let raw_ns = turn_ns + step * 1_000_000_000;
+            let raw_ns = change_ns + step * 1_000_000_000;
             filter.observe(&path.burst(raw_ns));
             let ask_ns = raw_ns + 900_000_000;
             let estimate = filter.estimate(ask_ns).expect("observed");
             errors.push((error_ns(&estimate, &path.truth, ask_ns), estimate.bound_ns()));
         }
     }
-    let (untold, told) = errors.split_at(10);
-    assert!(told.iter().all(|(error, bound)| error <= bound), "{told:?}");
-    assert!(told[9].0 < 20_000, "{told:?}");
+    let (unchanged, loosened) = errors.split_at(10);
+    assert!(loosened.iter().all(|(error, bound)| error <= bound), "{loosened:?}");
+    assert!(loosened[9].0 < 20_000, "{loosened:?}");
     // Without `loosen`, the bound is violated.
-    assert!(untold.iter().any(|(error, bound)| error > bound), "{untold:?}");
+    assert!(unchanged.iter().any(|(error, bound)| error > bound), "{unchanged:?}");
 }
 
 #[test]
-fn a_rate_that_may_change_all_the_time_is_known_no_worse_than_at_first() {
+fn repeated_loosening_keeps_the_bound_small() {
     let mut path = Path::new(100_000, 10_000.0, 85e-6);
     let mut filter = ClockFilter::default();
     for step in 0..2000 {
@@ -141,7 +141,7 @@ fn a_rate_that_may_change_all_the_time_is_known_no_worse_than_at_first() {
 }
 
 #[test]
-fn a_clock_that_moved_is_found_again() {
+fn the_filter_recovers_from_a_clock_step() {
     let mut path = Path::new(100_000, 10_000.0, 0.0);
     let mut filter = ClockFilter::default();
     for step in 0..20 {
@@ -173,7 +173,7 @@ fn one_slow_exchange_moves_little() {
 }
 
 #[test]
-fn crystals_at_their_limits_on_a_wild_path_stay_within_the_bound() {
+fn extreme_drift_on_a_jittery_path_stays_within_the_bound() {
     for seed in 1..=40 {
         for drift in [-200e-6, -90e-6, 0.0, 150e-6, 200e-6] {
             let mut path = Path::new(1_000_000, 30_000_000.0, drift);
@@ -191,13 +191,13 @@ fn a_path_that_turns_slow_one_way_stays_within_the_bound() {
             let mut filter = ClockFilter::default();
             for step in 0..200 {
                 let raw_ns = step * 1_000_000_000;
-                let (more_ns, less_ns) =
+                let (extra_out_ns, extra_back_ns) =
                     if step < quick_bursts { (0, 0) } else { (there_ns, back_ns) };
                 let mut burst = path.burst(raw_ns);
                 for probe in &mut burst {
-                    probe.received = probe.received + Flicks::from_nanos(more_ns);
-                    probe.replied = probe.replied + Flicks::from_nanos(more_ns);
-                    probe.back_ns += more_ns + less_ns;
+                    probe.received = probe.received + Flicks::from_nanos(extra_out_ns);
+                    probe.replied = probe.replied + Flicks::from_nanos(extra_out_ns);
+                    probe.back_ns += extra_out_ns + extra_back_ns;
                 }
                 filter.observe(&burst);
                 let estimate = filter.estimate(raw_ns + 500_000_000).expect("observed");
@@ -212,14 +212,14 @@ fn a_path_that_turns_slow_one_way_stays_within_the_bound() {
 }
 
 #[test]
-fn nothing_is_known_of_nothing() {
+fn an_empty_burst_gives_no_estimate() {
     let mut filter = ClockFilter::default();
     filter.observe(&[]);
     assert_eq!(filter.estimate(0), None);
 }
 
 #[test]
-fn instants_that_cannot_be_are_refused() {
+fn out_of_range_timestamps_are_rejected() {
     let reply = |received, sent| TimeReply { received, sent, ..TimeReply::default() };
     assert!(Probe::answered(5, &reply(7, 8), 9).is_ok());
     assert!(Probe::answered(5, &reply(i64::MIN, 8), 9).is_err());

@@ -21,7 +21,7 @@ pub struct Reported {
     counted: u64,
     /// The number of recent changes, and how many of them took longer than expected.
     changes: u64,
-    surprises: u64,
+    late_changes: u64,
 }
 
 const FALLS_OVER_SECS: i64 = 60;
@@ -29,10 +29,10 @@ const SECOND_NS: i64 = 1_000_000_000;
 /// The lead time never exceeds this: see [`super::Audience::lead`].
 const NEED_NS_MAX: i64 = 3 * SECOND_NS;
 /// A listener that is late by no more than the lead time's margin still counts as on time.
-const SURPRISE_NS: i64 = super::MARGIN_NS;
+const LATE_NS: i64 = super::MARGIN_NS;
 /// A listener with fewer late changes than this is never considered unsteady.
-const SURPRISES_MIN: u64 = 3;
-const CHANGES_PER_SURPRISE: u64 = 20;
+const LATE_CHANGES_MIN: u64 = 3;
+const LATE_ONE_IN: u64 = 20;
 /// Both counts are halved when the number of changes exceeds this.
 const CHANGES_KEPT: u64 = 100;
 
@@ -51,7 +51,7 @@ impl Reported {
             i128::from(self.fall_ns) * i128::from(since_ns.max(0)) / i128::from(SECOND_NS);
         let held_ns = before_ns - i64::try_from(fallen_ns).unwrap_or(i64::MAX).min(before_ns);
         if changes > 0 {
-            self.count(changes, latest_ns > held_ns + SURPRISE_NS);
+            self.count(changes, latest_ns > held_ns + LATE_NS);
         }
         if latest_ns >= held_ns {
             (self.need_ns, self.fall_ns) = (Some(latest_ns), 0);
@@ -63,17 +63,17 @@ impl Reported {
 
     /// Returns the listener's need, or `None` if it has never reported one.
     pub fn need(&self) -> Option<Need> {
-        let is_habit = self.surprises >= SURPRISES_MIN;
-        let is_unsteady = is_habit && self.surprises * CHANGES_PER_SURPRISE > self.changes;
+        let is_recurring = self.late_changes >= LATE_CHANGES_MIN;
+        let is_unsteady = is_recurring && self.late_changes * LATE_ONE_IN > self.changes;
         self.need_ns.map(|ns| Need { ns, is_unsteady })
     }
 
-    fn count(&mut self, changes: u64, is_surprise: bool) {
+    fn count(&mut self, changes: u64, is_late: bool) {
         self.changes = self.changes.saturating_add(changes);
-        self.surprises += u64::from(is_surprise);
+        self.late_changes += u64::from(is_late);
         if self.changes > CHANGES_KEPT {
             self.changes = (self.changes / 2).min(CHANGES_KEPT);
-            self.surprises /= 2;
+            self.late_changes /= 2;
         }
     }
 }

@@ -31,7 +31,7 @@ pub struct DeviceClock {
     /// Smoothed square of the clipped innovations, ns².
     spread: f64,
     /// One bit for each recent stamp, set if it was far from the line.
-    strange: u16,
+    outliers: u16,
     /// How late the last stamp was relative to the nominal line through the base. `jumps` has one bit for each recent stamp, set
     /// if it jumped relative to the previous one.
     last_late_ns: Option<f64>,
@@ -39,7 +39,7 @@ pub struct DeviceClock {
     coarse: Option<Window>,
     /// The current run of stamps that were clipped as late.
     late: Window,
-    /// The current run of stamps that were clearly off the line, but by less than `STRANGE_NS`.
+    /// The current run of stamps that were clearly off the line, but by less than `OUTLIER_NS`.
     shifted: Window,
 }
 
@@ -77,15 +77,15 @@ const ANCHOR_STAMPS: usize = 3;
 const COARSE_ANCHOR_STAMPS: usize = 16;
 /// If at least seven of the last eight stamps are this far off, there was a discontinuity: the device lost frames or stalled. If
 /// stamps are often late, it takes fifteen of sixteen.
-const STRANGE_NS: f64 = 2e6;
-const STRANGE_STAMPS: u32 = 8;
+const OUTLIER_NS: f64 = 2e6;
+const OUTLIER_STAMPS: u32 = 8;
 /// A stamp jumps if its lateness differs from the previous one's by more than `JUMP_NS`. Among the last 64 stamps,
-/// `RESTLESS_JUMPS` jumps are more than a good card has, and `COARSE_JUMPS` jumps mean that the stamps are coarse.
+/// `JITTERY_JUMPS` jumps are more than a good card has, and `COARSE_JUMPS` jumps mean that the stamps are coarse.
 const JUMP_NS: f64 = 1e6;
-const RESTLESS_JUMPS: u32 = 5;
+const JITTERY_JUMPS: u32 = 5;
 const COARSE_JUMPS: u32 = 16;
 /// A spread above this means that the line has followed bad stamps.
-const MISLED_NS: f64 = 200e3;
+const DIVERGED_SPREAD_NS: f64 = 200e3;
 /// The number of coarse stamps in a window, of which the earliest is used.
 const WINDOW_STAMPS: u32 = 32;
 /// This many consecutive late stamps cannot be explained by late callbacks, so the line itself is early.
@@ -113,7 +113,7 @@ impl DeviceClock {
             drift: 0.0,
             p: [[0.0, 0.0], [0.0, DRIFT_SIGMA * DRIFT_SIGMA]],
             spread: STAMP_SIGMA_NS * STAMP_SIGMA_NS,
-            strange: 0,
+            outliers: 0,
             last_late_ns: None,
             jumps: 0,
             coarse: None,
@@ -127,7 +127,7 @@ impl DeviceClock {
         self.to_drop = self.settle;
         self.dropped = None;
         self.taken = 0;
-        self.strange = 0;
+        self.outliers = 0;
         self.late = Window::EMPTY;
         self.shifted = Window::EMPTY;
         self.last_late_ns = None;
@@ -174,14 +174,14 @@ impl DeviceClock {
         self.predict(dt_ns, dt_ns * 1e-9);
         self.last_frame = frame;
         let innovation = (raw_ns - self.raw_at(frame)) as f64;
-        let moved = match self.coarse {
+        let is_discontinuous = match self.coarse {
             Some(window) => self.observe_coarse(window, innovation),
             None => self.observe_fine(innovation),
         };
-        if moved {
+        if is_discontinuous {
             self.restart();
         }
-        !moved
+        !is_discontinuous
     }
 
     /// Handles one of the first stamps. It is dropped, unless it shows that the device has already settled. The line is then
@@ -203,10 +203,10 @@ impl DeviceClock {
 
     /// Filters one innovation while stamps are not coarse. Returns whether there was a discontinuity.
     fn observe_fine(&mut self, innovation: f64) -> bool {
-        self.strange = self.strange << 1 | u16::from(innovation.abs() > STRANGE_NS);
-        let is_restless = self.jumps.count_ones() >= RESTLESS_JUMPS;
-        let stamps = if is_restless { 2 * STRANGE_STAMPS } else { STRANGE_STAMPS };
-        let latest = self.strange & (u16::MAX >> (u16::BITS - stamps));
+        self.outliers = self.outliers << 1 | u16::from(innovation.abs() > OUTLIER_NS);
+        let is_jittery = self.jumps.count_ones() >= JITTERY_JUMPS;
+        let stamps = if is_jittery { 2 * OUTLIER_STAMPS } else { OUTLIER_STAMPS };
+        let latest = self.outliers & (u16::MAX >> (u16::BITS - stamps));
         if latest.count_ones() + 1 >= stamps {
             return true;
         }
@@ -226,7 +226,7 @@ impl DeviceClock {
             std::mem::replace(&mut self.shifted, Window::EMPTY);
         let earliest_ns = earliest_ns.min(innovation);
         let latest_ns = latest_ns.max(innovation);
-        if !(SHIFTED_NS..STRANGE_NS).contains(&innovation.abs())
+        if !(SHIFTED_NS..OUTLIER_NS).contains(&innovation.abs())
             || latest_ns - earliest_ns > SHIFTED_NS / 2.0
         {
             return 0.0;
@@ -274,7 +274,7 @@ impl DeviceClock {
         }
         self.coarse = Some(Window::EMPTY);
         let range = window.latest_ns - window.earliest_ns;
-        if window.earliest_ns.abs() > STRANGE_NS.max(range / 2.0) {
+        if window.earliest_ns.abs() > OUTLIER_NS.max(range / 2.0) {
             return true;
         }
         // This is the expected error of the minimum of samples that are spread evenly over the range.
@@ -295,13 +295,13 @@ impl DeviceClock {
         match (self.coarse, self.jumps.count_ones()) {
             (None, COARSE_JUMPS..) => {
                 self.coarse = Some(Window::EMPTY);
-                if self.spread > MISLED_NS * MISLED_NS {
+                if self.spread > DIVERGED_SPREAD_NS * DIVERGED_SPREAD_NS {
                     // The estimate so far mostly reflects the jumps, so reset it.
                     self.drift = 0.0;
-                    self.p = [[STRANGE_NS * STRANGE_NS, 0.0], [0.0, DRIFT_SIGMA * DRIFT_SIGMA]];
+                    self.p = [[OUTLIER_NS * OUTLIER_NS, 0.0], [0.0, DRIFT_SIGMA * DRIFT_SIGMA]];
                 }
             }
-            (Some(_), ..RESTLESS_JUMPS) => self.coarse = None,
+            (Some(_), ..JITTERY_JUMPS) => self.coarse = None,
             _ => {}
         }
     }

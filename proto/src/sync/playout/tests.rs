@@ -51,7 +51,7 @@ fn worst_error(card: &Card, start_error_ns: f64, settled_s: f64, secs: f64) -> f
 }
 
 #[test]
-fn cards_that_are_off_are_followed_to_microseconds() {
+fn drifting_cards_are_tracked_to_microseconds() {
     for ppm in [-300.0, -100.0, -60.0, 0.0, 80.0, 300.0] {
         let exact = worst_error(&Card { ppm, jitter_ns: 0.0 }, 0.0, 15.0, 60.0);
         // A drift beyond that of real crystals takes a little longer to converge.
@@ -96,7 +96,7 @@ fn only_a_lasting_error_jumps() {
 }
 
 #[test]
-fn a_device_that_moved_is_noticed_and_keeps_its_drift() {
+fn a_discontinuity_is_detected_and_the_drift_is_kept() {
     let card = Card { ppm: 80.0, jitter_ns: 5e3 };
     let mut clock = DeviceClock::new(48_000, 2);
     let mut moved = 0;
@@ -131,7 +131,7 @@ fn late_callbacks_on_a_card_that_steps_hardly_matter() {
 }
 
 #[test]
-fn one_lost_stamp_is_no_move() {
+fn one_late_stamp_is_not_a_discontinuity() {
     let card = Card { ppm: 0.0, jitter_ns: 0.0 };
     let mut clock = DeviceClock::new(48_000, 0);
     for buffer in 0..500 {
@@ -165,16 +165,16 @@ fn with_late_stamps(ppm: f64, late: impl Fn(u64) -> f64) -> (u32, f64, f64) {
 }
 
 #[test]
-fn stamps_that_jump_by_a_whole_period_are_no_moves() {
+fn stamps_that_jump_by_a_period_are_not_discontinuities() {
     /// Returns a pseudo-random number in 0..1.
-    fn dice(n: u64) -> f64 {
+    fn uniform(n: u64) -> f64 {
         let mixed = (n ^ 0x9E37_79B9).wrapping_mul(0xBF58_476D_1CE4_E5B9);
         let mixed = (mixed ^ mixed >> 31).wrapping_mul(0x94D0_49BB_1331_11EB);
         (mixed >> 40) as f64 / f64::from(1 << 24)
     }
     for ppm in [-100.0, 0.0, 30.0, 100.0] {
         for share in [0.1, 0.2, 0.3, 0.5, 0.7] {
-            let late = |n| if dice(n) < share { 1.0 } else { 0.0 };
+            let late = |n| if uniform(n) < share { 1.0 } else { 0.0 };
             let (moved, least, most) = with_late_stamps(ppm, late);
             assert!(moved <= 3, "{ppm} ppm, {share}: taken for {moved} moves");
             assert!(least > -100e3 && most < 100e3, "{ppm} ppm, {share}: {least}..{most} ns");
@@ -184,13 +184,13 @@ fn stamps_that_jump_by_a_whole_period_are_no_moves() {
             moved == 0 && least > -100e3 && most < 100e3,
             "{ppm} ppm: {moved}, {least}..{most}"
         );
-        let (moved, least, most) = with_late_stamps(ppm, dice);
+        let (moved, least, most) = with_late_stamps(ppm, uniform);
         assert!(moved <= 3 && least > -2e6 && most < 3e6, "{ppm} ppm: {moved}, {least}..{most}");
     }
 }
 
 #[test]
-fn a_card_is_believed_as_soon_as_its_stamps_agree() {
+fn the_clock_is_ready_as_soon_as_stamps_agree() {
     let card = Card { ppm: 50.0, jitter_ns: 12e3 };
     for (wrong_ms, stamps) in [([3, 3, 0, 0], 4), ([3, 3, 3, 0], 7), ([0, 0, 2, 1], 7)] {
         let mut clock = DeviceClock::new(48_000, 4);

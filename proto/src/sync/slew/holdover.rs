@@ -34,7 +34,7 @@ impl Holdover {
     pub fn steer(&mut self, raw_now_ns: i64, estimate: &SharedMap, may_step: bool) -> Steered {
         let estimate = estimate.anchored(raw_now_ns);
         let steered = match &self.published {
-            Some(published) if !may_step => bend(published, raw_now_ns, &estimate),
+            Some(published) if !may_step => slew_towards(published, raw_now_ns, &estimate),
             _ => Steered { map: estimate, left_ns: 0 },
         };
         self.published = Some(steered.map);
@@ -47,7 +47,7 @@ impl Holdover {
     }
 }
 
-fn bend(published: &SharedMap, raw_now_ns: i64, estimate: &SharedMap) -> Steered {
+fn slew_towards(published: &SharedMap, raw_now_ns: i64, estimate: &SharedMap) -> Steered {
     let here = published.anchored(raw_now_ns);
     let left_ns = estimate.shared.since(here.shared).as_nanos();
     let rate = (left_ns as f64 * 1e-9 / FADE_SECS).clamp(-SLEW_MAX, SLEW_MAX);
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn another_leader_is_let_in_slowly_and_wholly() {
+    fn a_new_leaders_offset_is_slewed_out_slowly_and_completely() {
         let mut holdover = Holdover::default();
         holdover.steer(0, &map(0, 0.0), false);
         let mut last = Steered { map: map(0, 0.0), left_ns: 0 };
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn where_it_may_it_steps() {
+    fn the_map_steps_when_that_is_allowed() {
         let mut holdover = Holdover::default();
         holdover.steer(0, &map(0, 0.0), false);
         let steered = holdover.steer(TICK_NS, &map(50_000_000, 0.0), true);

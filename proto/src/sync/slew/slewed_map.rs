@@ -3,12 +3,12 @@
 use crate::sync::SharedMap;
 use crate::time::SharedTime;
 
-/// A piecewise linear map. It follows `on_the_way` until `there_raw_ns`, where the two lines meet, and `then` afterwards.
+/// A piecewise linear map. It follows `slewing` until `slew_end_raw_ns`, where the two lines meet, and `settled` afterwards.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct SlewedMap {
-    on_the_way: SharedMap,
-    there_raw_ns: i64,
-    then: SharedMap,
+    slewing: SharedMap,
+    slew_end_raw_ns: i64,
+    settled: SharedMap,
 }
 
 impl SlewedMap {
@@ -17,21 +17,25 @@ impl SlewedMap {
     const SLEW_MAX: f64 = 300e-6;
     /// The minimum duration of a slew, which is two rounds of probes. Each round then removes half of the remaining offset, which
     /// smooths the noise of single rounds.
-    const WAY_NS: i64 = 2_000_000_000;
+    const SLEW_NS_MIN: i64 = 2_000_000_000;
 
     /// Creates a map that is not slewing.
     pub fn settled(map: SharedMap) -> Self {
-        Self { on_the_way: map, there_raw_ns: map.raw_ns, then: map }
+        Self { slewing: map, slew_end_raw_ns: map.raw_ns, settled: map }
     }
 
     /// Shared time at a raw reading.
     pub fn at(&self, raw_ns: i64) -> SharedTime {
-        if raw_ns < self.there_raw_ns { self.on_the_way.at(raw_ns) } else { self.then.at(raw_ns) }
+        if raw_ns < self.slew_end_raw_ns {
+            self.slewing.at(raw_ns)
+        } else {
+            self.settled.at(raw_ns)
+        }
     }
 
     /// The drift relative to the raw clock once the slew is complete.
     pub fn drift(&self) -> f64 {
-        self.then.drift
+        self.settled.drift
     }
 
     /// Returns a map that slews from this map's value at `raw_ns` to `target`, and then follows `target`.
@@ -42,17 +46,17 @@ impl SlewedMap {
             return Self::settled(SharedMap { raw_ns, shared: here, drift: target.drift });
         }
         let at_full_slew_ns = (off_ns.unsigned_abs() as f64 / Self::SLEW_MAX) as i64;
-        let way_ns = at_full_slew_ns.max(Self::WAY_NS);
-        let there_raw_ns = raw_ns.saturating_add(way_ns);
-        let extra = off_ns as f64 / way_ns as f64;
-        let on_the_way = SharedMap { raw_ns, shared: here, drift: target.drift + extra };
+        let slew_ns = at_full_slew_ns.max(Self::SLEW_NS_MIN);
+        let slew_end_raw_ns = raw_ns.saturating_add(slew_ns);
+        let extra = off_ns as f64 / slew_ns as f64;
+        let slewing = SharedMap { raw_ns, shared: here, drift: target.drift + extra };
         // Anchor the second line at the end of the slew, so that rounding cannot cause a step there.
-        let then = SharedMap {
-            raw_ns: there_raw_ns,
-            shared: on_the_way.at(there_raw_ns),
+        let settled = SharedMap {
+            raw_ns: slew_end_raw_ns,
+            shared: slewing.at(slew_end_raw_ns),
             drift: target.drift,
         };
-        Self { on_the_way, there_raw_ns, then }
+        Self { slewing, slew_end_raw_ns, settled }
     }
 }
 
@@ -91,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn may_change_its_mind_on_the_way() {
+    fn the_target_can_change_during_a_slew() {
         let slewed = SlewedMap::settled(map(0, 0, 0.0)).towards(&map(0, 300_000, 0.0), SECOND);
         let again = slewed.towards(&map(0, -300_000, 0.0), 2 * SECOND);
         assert_eq!(again.at(2 * SECOND), slewed.at(2 * SECOND));

@@ -84,7 +84,7 @@ impl Room {
 
     /// The first `count` entries of [`Self::queue_at`].
     pub fn queue_head_at(&self, time: SharedTime, count: usize) -> Vec<Entry> {
-        let room = self.played_on(time);
+        let room = self.advanced_to(time);
         let announced = room.timeline.pieces().filter(|piece| piece.from > time);
         let announced = announced.filter_map(|piece| piece.entry.clone());
         let mut listed = BTreeSet::new();
@@ -139,7 +139,7 @@ impl Room {
 
     /// The played entries, oldest first, as of `time`.
     pub fn history_at(&self, time: SharedTime) -> Vec<Entry> {
-        self.played_on(time).history().cloned().collect()
+        self.advanced_to(time).history().cloned().collect()
     }
 
     /// Returns a copy without the hidden history entries and without the timeline before `time`, or `None` if there is nothing to
@@ -149,7 +149,7 @@ impl Room {
         time: SharedTime,
         is_hidden: impl Fn(EntryId) -> bool,
     ) -> Option<Self> {
-        let room = self.played_on(time);
+        let room = self.advanced_to(time);
         let is_earlier = self.timeline.pieces().nth(1).is_some_and(|next| next.from <= time);
         let has_removed = is_earlier && room.leaving().next().is_some();
         (has_removed || room.history().any(|entry| is_hidden(entry.id))).then(|| {

@@ -30,23 +30,23 @@ impl Room {
         effective_at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
         let view = self.view(effective_at);
-        let by_what_was_heard = level >= FeatureLevel::HEARD;
+        let has_heard_level = level >= FeatureLevel::HEARD;
         match *command {
             Command::Create { .. } => Err(Rejection::RoomExists(self.code.clone())),
             Command::Enqueue { track: id, next, .. } => {
-                view.judge_enqueue(id, next, by, song).map(Some)
+                view.validate_enqueue(id, next, by, song).map(Some)
             }
             Command::Remove { entry } => {
                 view.expect_queued(entry)?;
                 Ok(Some(EventKind::Removed { entry }))
             }
-            Command::Move { entry, before } => view.judge_move(entry, before),
+            Command::Move { entry, before } => view.validate_move(entry, before),
             Command::Clear => Ok((view.waiting() > 0).then_some(EventKind::Cleared)),
-            Command::Play { entry } => view.judge_play(by_what_was_heard, entry),
-            Command::Pause { entry } => view.judge_pause(by_what_was_heard, entry),
-            Command::Seek { entry, position } => view.judge_seek(entry, position).map(Some),
+            Command::Play { entry } => view.validate_play(has_heard_level, entry),
+            Command::Pause { entry } => view.validate_pause(has_heard_level, entry),
+            Command::Seek { entry, position } => view.validate_seek(entry, position).map(Some),
             Command::Skip { entry } | Command::Vote { entry, .. }
-                if by_what_was_heard && self.was_skipped(entry) =>
+                if has_heard_level && self.was_skipped(entry) =>
             {
                 Err(Rejection::AlreadySkipped(entry))
             }
@@ -56,24 +56,24 @@ impl Room {
             }
             Command::Back { entry } => {
                 view.expect_current(entry)?;
-                view.judge_back().map(Some)
+                view.validate_back().map(Some)
             }
             Command::Rename { ref name } => {
                 Ok((*name != self.name).then(|| EventKind::Renamed { name: name.clone() }))
             }
-            Command::Jump { entry } => view.judge_jump(entry),
+            Command::Jump { entry } => view.validate_jump(entry),
             Command::Shuffle { seed } => {
                 Ok((view.waiting() > 1).then_some(EventKind::Shuffled { seed }))
             }
-            Command::Repeat { repeat } => view.judge_repeat(repeat),
+            Command::Repeat { repeat } => view.validate_repeat(repeat),
             Command::Vote { entry, present } => {
-                view.expect_named(entry).map(|_| self.judge_vote(level, entry, by, present))
+                view.expect_named(entry).map(|_| self.validate_vote(level, entry, by, present))
             }
             Command::Note { entry, ref text } => {
                 view.expect_queued(entry)?;
-                Ok(self.judge_note(entry, text)?)
+                Ok(self.validate_note(entry, text)?)
             }
-            Command::Configure(setting) => Ok(view.judge_setting(setting)?),
+            Command::Configure(setting) => Ok(view.validate_setting(setting)?),
             Command::Member { ref person, change } => {
                 Ok(self.judge_member(person, change, limits::MEMBERS_MAX)?)
             }
@@ -97,13 +97,13 @@ impl Room {
     ) -> Event {
         let revision = Revision(self.revision.0 + 1);
         let event = Event { revision, stamp, effective_at, by: by.clone(), kind };
-        self.fold_and_tell(&event, turnover).expect("the event carries the next revision");
+        self.apply_with_turnover(&event, turnover).expect("the event carries the next revision");
         event
     }
 
     /// Returns the entries of a track that are upcoming at `effective_at`, in order.
     pub(crate) fn upcoming_of(&self, track: &TrackId, effective_at: SharedTime) -> Vec<EntryId> {
-        let room = self.played_on(effective_at);
+        let room = self.advanced_to(effective_at);
         let upcoming = room.upcoming.iter().filter(|entry| entry.track == *track);
         upcoming.map(|entry| entry.id).collect()
     }
@@ -123,10 +123,14 @@ impl QueueView<'_> {
     }
 
     fn expect_queued(&self, entry: EntryId) -> Result<(), Rejection> {
-        if self.current_id() == Some(entry) { Ok(()) } else { self.place_of(entry).map(drop) }
+        if self.current_id() == Some(entry) {
+            Ok(())
+        } else {
+            self.expect_upcoming(entry).map(drop)
+        }
     }
 
-    fn expect_place(&self) -> Result<(), Rejection> {
+    fn expect_capacity(&self) -> Result<(), Rejection> {
         let limit = match self.room.settings().counts_songs() {
             true => limits::COUNTED_ENTRIES_MAX,
             false => limits::QUEUE_ENTRIES_MAX,
@@ -134,18 +138,18 @@ impl QueueView<'_> {
         if self.entries() < limit { Ok(()) } else { Err(Rejection::QueueFull { limit }) }
     }
 
-    fn place_of(&self, entry: EntryId) -> Result<usize, Rejection> {
+    fn expect_upcoming(&self, entry: EntryId) -> Result<usize, Rejection> {
         self.index_of(entry).ok_or(Rejection::EntryUnknown(entry))
     }
 
-    fn judge_enqueue(
+    fn validate_enqueue(
         &self,
         id: TrackId,
         next: bool,
         by: &Author,
         song: Option<Arc<Song>>,
     ) -> Result<EventKind, Rejection> {
-        self.expect_place()?;
+        self.expect_capacity()?;
         let song = song.ok_or(Rejection::TrackGone(id))?;
         if self.room.repeat != Repeat::Off {
             may_repeat(&song)?;
@@ -157,37 +161,37 @@ impl QueueView<'_> {
     }
 
     /// A person who pauses wants silence, and one who presses play wants music, whichever song has started in the meantime. So
-    /// with `by_what_was_heard`, neither command has to name the current song. The exception is `Play` in a paused room: such a
+    /// with `has_heard_level`, neither command has to name the current song. The exception is `Play` in a paused room: such a
     /// room never moves to another song by itself, so a mismatch means that somebody changed what would play.
-    fn judge_play(
+    fn validate_play(
         &self,
-        by_what_was_heard: bool,
+        has_heard_level: bool,
         entry: Option<EntryId>,
     ) -> Result<Option<EventKind>, Rejection> {
-        if by_what_was_heard && self.room.is_playing() {
+        if has_heard_level && self.room.is_playing() {
             return Ok(None);
         }
         self.expect_current(entry)?;
         Ok((!self.room.is_playing()).then_some(EventKind::Played))
     }
 
-    /// See `judge_play`.
-    fn judge_pause(
+    /// See `validate_play`.
+    fn validate_pause(
         &self,
-        by_what_was_heard: bool,
+        has_heard_level: bool,
         entry: Option<EntryId>,
     ) -> Result<Option<EventKind>, Rejection> {
-        if !by_what_was_heard {
+        if !has_heard_level {
             self.expect_current(entry)?;
         }
         Ok(self.room.is_playing().then_some(EventKind::Paused { nobody_listening: false }))
     }
 
-    fn judge_back(&self) -> Result<EventKind, Rejection> {
+    fn validate_back(&self) -> Result<EventKind, Rejection> {
         let (played, is_queued) = self.last_played().ok_or(Rejection::NoHistory)?;
         // A song that is already queued again does not make the queue longer.
         if !is_queued {
-            self.expect_place()?;
+            self.expect_capacity()?;
         }
         if self.room.repeat != Repeat::Off {
             may_repeat(&played)?;
@@ -195,7 +199,7 @@ impl QueueView<'_> {
         Ok(EventKind::WentBack { entry: played.id })
     }
 
-    fn judge_seek(&self, entry: EntryId, position: Flicks) -> Result<EventKind, Rejection> {
+    fn validate_seek(&self, entry: EntryId, position: Flicks) -> Result<EventKind, Rejection> {
         let length = self.expect_named(entry)?.length();
         if position >= length {
             return Err(Rejection::PastEnd { length });
@@ -204,15 +208,15 @@ impl QueueView<'_> {
     }
 
     /// A jump to the current song is not an error. It starts playback if the room is paused.
-    fn judge_jump(&self, entry: EntryId) -> Result<Option<EventKind>, Rejection> {
+    fn validate_jump(&self, entry: EntryId) -> Result<Option<EventKind>, Rejection> {
         if self.current_id() == Some(entry) {
             return Ok((!self.room.is_playing()).then_some(EventKind::Played));
         }
-        self.place_of(entry)?;
+        self.expect_upcoming(entry)?;
         Ok(Some(EventKind::Jumped { entry }))
     }
 
-    fn judge_repeat(&self, repeat: Repeat) -> Result<Option<EventKind>, Rejection> {
+    fn validate_repeat(&self, repeat: Repeat) -> Result<Option<EventKind>, Rejection> {
         // Songs that are added while repeat is on are checked when they are added.
         if self.room.repeat == Repeat::Off && repeat != Repeat::Off {
             let mut queued = self.current.iter().cloned().chain(self.upcoming());
@@ -221,7 +225,7 @@ impl QueueView<'_> {
         Ok((repeat != self.room.repeat).then_some(EventKind::RepeatChanged { repeat }))
     }
 
-    fn judge_setting(&self, setting: Setting) -> Result<Option<EventKind>, Denial> {
+    fn validate_setting(&self, setting: Setting) -> Result<Option<EventKind>, Denial> {
         let settings = self.room.settings().with(setting);
         if setting == Setting::Access(Access::Private) && !self.room.has_verified_owner() {
             return Err(Denial::PrivateNeedsLogins);
@@ -232,7 +236,7 @@ impl QueueView<'_> {
         Ok((settings != *self.room.settings()).then_some(EventKind::Configured(setting)))
     }
 
-    fn judge_move(
+    fn validate_move(
         &self,
         entry: EntryId,
         before: Option<EntryId>,
@@ -243,9 +247,9 @@ impl QueueView<'_> {
         {
             return Err(Rejection::EntryCurrent(first));
         }
-        let index = self.place_of(entry)?;
+        let index = self.expect_upcoming(entry)?;
         let target = match before {
-            Some(before) => self.place_of(before)?,
+            Some(before) => self.expect_upcoming(before)?,
             None => self.waiting(),
         };
         let stays = target == index || target == index + 1;
