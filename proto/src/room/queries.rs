@@ -55,8 +55,10 @@ impl Room {
             let id = span.entry.as_ref().map(|entry| entry.id);
             match (span.entry, starts.last_mut()) {
                 // The entry was listed as paused, and this span is where it starts to play.
-                (Some(entry), Some(listed)) if listed.1.id == entry.id && listed.0.is_none() => {
-                    listed.0 = start
+                (Some(entry), Some((listed_start, listed)))
+                    if listed.id == entry.id && listed_start.is_none() =>
+                {
+                    *listed_start = start
                 }
                 (Some(entry), _) if id != before => {
                     if starts.len() == count {

@@ -51,7 +51,8 @@
 //! use jam_proto::time::SharedTime;
 //! use jam_proto::wire::v1::TimeReply;
 //!
-//! let (mut follower, link) = (ClockFollower::default(), LinkId(0));
+//! let mut follower = ClockFollower::default();
+//! let link = LinkId(0);
 //! let mut prober = Prober::new(link);
 //! // Run one burst. The prober decides how many probes it has.
 //! prober.begin(follower.policy(), 1_000);
@@ -280,7 +281,7 @@ impl ClockFollower {
         let estimate = bridged.unwrap_or(estimate);
         let bursts = self.leader.map_or(0, |leader| leader.bursts);
         let steered =
-            self.publisher.publish(raw_now_ns, &estimate, (source.epoch, bursts), sounding)?;
+            self.publisher.publish(raw_now_ns, &estimate, source.epoch, bursts, sounding)?;
         Some(Published {
             map: steered.map,
             bound_ns: estimate.bound_ns() + steered.left_ns.abs(),
@@ -352,7 +353,8 @@ impl ClockFollower {
 
     fn lose_leader(&mut self) -> Option<LeaderChange> {
         let leader = self.leader.as_mut().filter(|leader| leader.answers)?;
-        (leader.answers, leader.bursts) = (false, 0);
+        leader.answers = false;
+        leader.bursts = 0;
         let node = leader.source.node;
         self.handover.get_or_insert(Handover::new(node, self.heard_raw_ns));
         Some(LeaderChange::Lost(node))

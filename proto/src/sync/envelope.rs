@@ -126,7 +126,8 @@ impl Envelope {
     /// Refits the line if enough exchanges are new.
     pub fn refit(&mut self) {
         if self.new >= self.points.len() / NEW_ONE_IN {
-            (self.fit, self.new) = (self.line(), 0);
+            self.fit = self.line();
+            self.new = 0;
         }
     }
 

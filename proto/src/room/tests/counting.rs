@@ -53,7 +53,8 @@ impl Counting {
     }
 
     fn begin(&mut self, entry: Option<(EntryId, i64)>) {
-        (self.current, self.position) = (entry, 0);
+        self.current = entry;
+        self.position = 0;
         self.reserve_round_id();
     }
 

@@ -119,7 +119,9 @@ impl Prober {
             }
             (Some(_), _) => (PROBES, LEADER_PAUSE),
         };
-        (self.wanted, self.made, self.began_ns) = (probes, 0, raw_now_ns);
+        self.wanted = probes;
+        self.made = 0;
+        self.began_ns = raw_now_ns;
         self.burst = Burst::default();
         pause
     }

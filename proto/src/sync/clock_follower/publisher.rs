@@ -26,7 +26,8 @@ impl Publisher {
         &mut self,
         raw_now_ns: i64,
         estimate: &Estimate,
-        (epoch, bursts): (u64, u32),
+        epoch: u64,
+        bursts: u32,
         sounding: bool,
     ) -> Option<Steered> {
         let is_coarse = estimate.bound_ns() > FIRST_BOUND_NS_MAX && bursts < FIRST_BURSTS_MAX;

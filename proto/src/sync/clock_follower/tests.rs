@@ -79,7 +79,8 @@ impl Listener {
 
     /// Starts playback, and waits out the settling period in which a coarse estimate is corrected by a step.
     fn listens_for_long(&mut self) {
-        (self.sounding, self.raw_ns) = (true, self.raw_ns + 6 * SECOND);
+        self.sounding = true;
+        self.raw_ns += 6 * SECOND;
         self.publishes();
     }
 

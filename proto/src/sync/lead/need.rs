@@ -54,10 +54,12 @@ impl Reported {
             self.count(changes, latest_ns > held_ns + LATE_NS);
         }
         if latest_ns >= held_ns {
-            (self.need_ns, self.fall_ns) = (Some(latest_ns), 0);
+            self.need_ns = Some(latest_ns);
+            self.fall_ns = 0;
         } else {
             let fall_ns = (held_ns - latest_ns) / FALLS_OVER_SECS;
-            (self.need_ns, self.fall_ns) = (Some(held_ns), fall_ns.max(self.fall_ns));
+            self.need_ns = Some(held_ns);
+            self.fall_ns = fall_ns.max(self.fall_ns);
         }
     }
 

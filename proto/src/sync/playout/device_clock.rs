@@ -192,11 +192,13 @@ impl DeviceClock {
             return;
         }
         let Some(before) = self.dropped.replace((frame, raw_ns)) else { return };
-        let due_ns = (frame as i64 - before.0 as i64) as f64 * self.nominal_ns;
-        if ((raw_ns - before.1) as f64 - due_ns).abs() <= AGREE_NS {
+        let (before_frame, before_ns) = before;
+        let due_ns = (frame as i64 - before_frame as i64) as f64 * self.nominal_ns;
+        if ((raw_ns - before_ns) as f64 - due_ns).abs() <= AGREE_NS {
             self.first.fill((frame, raw_ns));
             self.first[0] = before;
-            (self.to_drop, self.taken) = (0, ANCHOR_STAMPS as u32);
+            self.to_drop = 0;
+            self.taken = ANCHOR_STAMPS as u32;
             self.anchor();
         }
     }

@@ -158,7 +158,8 @@ fn with_late_stamps(ppm: f64, late: impl Fn(u64) -> f64) -> (u32, f64, f64) {
         moved += u32::from(!clock.observe(frame, stamp));
         if buffer > 30 * 48_000 / 1024 {
             let error = clock.raw_at(frame + 9_600) as f64 - card.sounds(frame + 9_600);
-            (least, most) = (least.min(error), most.max(error));
+            least = least.min(error);
+            most = most.max(error);
         }
     }
     (moved, least, most)
