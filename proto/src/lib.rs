@@ -86,6 +86,8 @@ pub mod level;
 pub mod library;
 pub mod limits;
 pub mod loudness;
+#[doc(hidden)]
+pub mod op_info;
 pub mod order;
 pub mod people;
 pub mod place;

@@ -102,7 +102,10 @@ def document(build: Build, name: str) -> Json:
 
 
 def strip_members(crate: Json, name: str, exempt: set[str]) -> None:
-    """Makes the methods and fields that are listed as `CRATE::TYPE::MEMBER` look private."""
+    """Makes what is listed as `CRATE::MODULE` or `CRATE::TYPE::MEMBER` look private."""
+    for module in items(crate, crate["index"][str(crate["root"])]["inner"]["module"]["items"]):
+        if f"{name}::{module['name']}" in exempt:
+            del crate["index"][str(module["id"])]
     for owner in [it for it in crate["index"].values() if {"struct", "enum"} & set(it["inner"])]:
         (inner,) = owner["inner"].values()
         blocks = [it["inner"]["impl"] for it in items(crate, inner["impls"])]

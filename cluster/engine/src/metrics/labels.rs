@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use jam_proto::command_info::CommandInfo;
+use jam_proto::op_info;
 use jam_proto::wire::log::v1::log_entry::Op;
 
 /// Stands for a session or a room in the log.
@@ -55,42 +55,20 @@ pub struct About {
 impl About {
     /// Of an operation.
     pub fn op(op: &Op) -> Self {
-        let alone = |what| Self { what, session: None, room: None };
-        match op {
-            Op::OpenSession(open) => Self {
-                session: Some(ShortHash::of_session(&open.session)),
-                ..alone("open session")
-            },
-            Op::Command(command) => Self {
-                what: CommandInfo::of_message(command.command.as_ref())
-                    .map_or("command", |info| info.name),
-                session: Some(ShortHash::of_session(&command.session)),
-                room: Some(ShortHash::of_room(&command.room)),
-            },
-            Op::PauseUnheard(pause) => {
-                Self { room: Some(ShortHash::of_room(&pause.room)), ..alone("pause unheard room") }
-            }
-            Op::MarkHeard(_) => alone("mark heard"),
-            Op::ExpireRoom(_) => alone("expire room"),
-            Op::RegisterTrack(_) => alone("register track"),
-            Op::ForgetTrack(_) => alone("forget track"),
-            Op::ClockEpoch(_) => alone("clock epoch"),
-            Op::ReplaceNode(_) => alone("replace node"),
-            Op::AddNode(_) => alone("add node"),
-            Op::RemoveNode(_) => alone("remove node"),
-            Op::SetDerived(_) => alone("set derived"),
-            Op::RaiseLevel(_) => alone("raise level"),
-            Op::SetSetting(_) => alone("change setting"),
-            Op::SetMachine(_) => alone("set machine"),
-            Op::HoldLevel(_) => alone("hold level"),
-            Op::TimeMark(_) => alone("time mark"),
-            Op::EndOutage(_) => alone("end of an outage"),
-            Op::Library(_) => alone("change library"),
-            Op::Playlists(_) => alone("change playlists"),
-            Op::Speakers(_) => alone("change speakers"),
-            Op::Plays(_) => alone("change plays"),
-            Op::People(_) => alone("change people"),
-            Op::MarkLost(_) => alone("mark lost"),
+        let session = match op {
+            Op::OpenSession(open) => Some(&open.session),
+            Op::Command(command) => Some(&command.session),
+            _ => None,
+        };
+        let room = match op {
+            Op::Command(command) => Some(&command.room),
+            Op::PauseUnheard(pause) => Some(&pause.room),
+            _ => None,
+        };
+        Self {
+            what: op_info::name(op),
+            session: session.map(|session| ShortHash::of_session(session)),
+            room: room.map(|room| ShortHash::of_room(room)),
         }
     }
 }

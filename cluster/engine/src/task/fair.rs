@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use jam_proto::ids::{Origin, SessionId};
+use jam_proto::op_info;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::Caller;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -36,11 +37,7 @@ impl Sender {
             Op::OpenSession(open) => (&open.session, Origin::from_wire(&open.origin).ok()),
             // All changes of people have one turn together.
             Op::People(_) => return Self::Unknown(SessionId([0; 16])),
-            Op::Library(change) => return Self::of_caller(change.caller.as_ref()),
-            Op::Playlists(change) => return Self::of_caller(change.caller.as_ref()),
-            Op::Speakers(change) => return Self::of_caller(change.caller.as_ref()),
-            Op::Plays(change) => return Self::of_caller(change.caller.as_ref()),
-            _ => return Self::Nodes,
+            op => return op_info::sessionless_caller(op).map_or(Self::Nodes, Self::of_caller),
         };
         // What has no session is refused when it is judged.
         let session = SessionId::from_wire(session).unwrap_or(SessionId([0; 16]));

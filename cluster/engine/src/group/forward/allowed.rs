@@ -5,6 +5,7 @@ use jam_proto::convert::{Malformed, check_track, session_user};
 use jam_proto::ids::{DeviceId, SessionId};
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::limits::{PLACE_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
+use jam_proto::op_info;
 use jam_proto::people::{IdentityRequest, Request};
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{OpenSession, RegisterTrack};
@@ -17,7 +18,7 @@ use crate::error::api_error::ApiError;
 /// # Errors
 /// It was not taken and never will be.
 pub fn check(op: &Op, in_force: FeatureLevel) -> Result<(), ApiError> {
-    if let Some(name) = leaders_own(op) {
+    if let Some(name) = op_info::leader_only_name(op) {
         let sentence = format!("{name} comes from the leader itself, never from another node");
         return Err(ApiError::Forbidden(sentence));
     }
@@ -28,36 +29,6 @@ pub fn check(op: &Op, in_force: FeatureLevel) -> Result<(), ApiError> {
         return Err(ApiError::Unavailable(sentence));
     }
     Ok(parse(op)?)
-}
-
-/// The name of an operation that only the leader itself proposes.
-fn leaders_own(op: &Op) -> Option<&'static str> {
-    match op {
-        Op::OpenSession(_)
-        | Op::Command(_)
-        | Op::RegisterTrack(_)
-        | Op::ReplaceNode(_)
-        | Op::Library(_)
-        | Op::Playlists(_)
-        | Op::Speakers(_)
-        | Op::Plays(_)
-        | Op::SetSetting(_)
-        | Op::SetMachine(_)
-        | Op::People(_) => None,
-        Op::ForgetTrack(_) => Some("ForgetTrack"),
-        Op::ClockEpoch(_) => Some("ClockEpoch"),
-        Op::EndOutage(_) => Some("EndOutage"),
-        Op::PauseUnheard(_) => Some("PauseUnheard"),
-        Op::SetDerived(_) => Some("SetDerived"),
-        Op::RaiseLevel(_) => Some("RaiseLevel"),
-        Op::HoldLevel(_) => Some("HoldLevel"),
-        Op::TimeMark(_) => Some("TimeMark"),
-        Op::MarkLost(_) => Some("MarkLost"),
-        Op::MarkHeard(_) => Some("MarkHeard"),
-        Op::ExpireRoom(_) => Some("ExpireRoom"),
-        Op::AddNode(_) => Some("AddNode"),
-        Op::RemoveNode(_) => Some("RemoveNode"),
-    }
 }
 
 fn parse(op: &Op) -> Result<(), Malformed> {

@@ -2,9 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use jam_proto::wire::log::v1::library_change::Kind;
-use jam_proto::wire::log::v1::log_entry::Op;
-
 /// A song that is to be registered is not on a majority of the voters.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
@@ -16,18 +13,6 @@ pub struct TooFewCopies {
     pub copies: usize,
     /// A majority of the voters.
     pub needed: usize,
-}
-
-/// The nodes that hold the songs which an operation lets rooms queue, by its own word.
-pub(super) fn claimed_by(op: &Op) -> Option<&[u64]> {
-    match op {
-        Op::RegisterTrack(register) => Some(&register.holders),
-        Op::Library(change) => match change.kind.as_ref()? {
-            Kind::SetDeferred(set) if !set.confirm.is_empty() => Some(&set.holders),
-            _ => None,
-        },
-        _ => None,
-    }
 }
 
 /// Checks the nodes that hold a song. While the members change there are two sets of voters, and a majority of each must

@@ -14,12 +14,12 @@ use futures_util::future::BoxFuture;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::limits::OPERATION_BYTES_MAX;
-use jam_proto::order::Order;
+use jam_proto::op_info;
 use jam_proto::people;
-use jam_proto::shard::Outcome;
+use jam_proto::shard::{Outcome, Shard};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::log::v1::{LogEntry, change_order, library_change, people_change};
+use jam_proto::wire::log::v1::{LogEntry, people_change};
 use jam_proto::wire::v1::command::Kind;
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver;
@@ -85,7 +85,7 @@ impl Leading {
     /// Whether a majority of the voters holds a song that is registered or confirmed. A voter whose place was given away will lose
     /// its vote, so its copy does not count. A cluster below the feature level does not say who holds it.
     fn check_holders(&self, op: &Op) -> Result<(), ProposeError> {
-        let Some(claimed) = holders::claimed_by(op) else { return Ok(()) };
+        let Some(claimed) = op_info::claimed_holders(op) else { return Ok(()) };
         let metrics = self.handle.raft.metrics();
         let membership = metrics.borrow_watched().membership_config.clone();
         let state = self.handle.state.read();
@@ -162,7 +162,7 @@ impl Proposals {
             return Err(ProposeError::Stalled(stall));
         }
         let mut passage = None;
-        if let Some(holders) = holders::claimed_by(&op) {
+        if let Some(holders) = op_info::claimed_holders(&op) {
             let fence = &self.leading.handle.admissions.song_fence;
             let passed = timeout_at(deadline, fence.pass(holders.iter().copied().collect())).await;
             passage = Some(passed.map_err(|_| ProposeError::NoQuorum)?);
@@ -313,7 +313,7 @@ impl Proposer {
         let room = match &op {
             Op::Command(command) => RoomCode::parse(&command.room).ok(),
             Op::PauseUnheard(pause) => RoomCode::parse(&pause.room).ok(),
-            op => queued_item(op).and_then(|(room, _)| RoomCode::parse(room).ok()),
+            op => op_info::queued_song(op).and_then(|(room, _)| RoomCode::parse(room).ok()),
         };
         if let Op::Command(command) = &mut op
             && let Some(Kind::Vote(vote)) = command.command.as_mut().and_then(|it| it.kind.as_mut())
@@ -359,18 +359,18 @@ impl Proposer {
             Op::Command(command) => command.command.as_ref().and_then(|it| it.kind.as_ref()),
             _ => None,
         };
-        let has_order = |is_so: fn(&Order) -> bool| {
+        let is_true_of_room = |is_so: fn(&Shard, &RoomCode) -> bool| {
             let state = self.leading.handle.state.read();
-            room.and_then(|room| state.shard.stored_order(room)).is_some_and(is_so)
+            room.is_some_and(|room| is_so(&state.shard, room))
         };
         let queued_at = match kind {
-            Some(Kind::Back(_)) => return !has_order(|order| !order.has_history()),
-            None if has_order(Order::is_switching) => return false,
+            Some(Kind::Back(_)) => return !is_true_of_room(op_info::goes_back_beyond_queue),
+            None if is_true_of_room(op_info::is_switching_song) => return false,
             Some(Kind::Enqueue(_)) => now + FETCHED_WITHIN,
             Some(Kind::Play(_)) => now - FETCHED_WITHIN,
             // Only the next song and the one before are fetched ahead.
             Some(Kind::Jump(_)) => return false,
-            _ => match queued_item(op) {
+            _ => match op_info::queued_song(op) {
                 Some((_, false)) => now + FETCHED_WITHIN,
                 Some((_, true)) => return false,
                 None => return true,
@@ -379,21 +379,6 @@ impl Proposer {
         let state = self.leading.handle.state.read();
         let room = room.and_then(|room| state.shard.room(room));
         room.is_some_and(|room| room.at(queued_at).entry.is_some())
-    }
-}
-
-/// The room in which an operation queues a song of the library, and whether that plays at once.
-fn queued_item(op: &Op) -> Option<(&str, bool)> {
-    let Op::Library(change) = op else { return None };
-    match change.kind.as_ref()? {
-        library_change::Kind::QueueItem(queue) => Some((&queue.room, queue.now)),
-        library_change::Kind::ResumeEntry(resume) => Some((&resume.room, true)),
-        library_change::Kind::Refill(refill) => Some((&refill.room, false)),
-        library_change::Kind::ChangeOrder(order) => match order.kind.as_ref()? {
-            change_order::Kind::StartList(start) => Some((&order.room, start.now)),
-            kind => Some((&order.room, matches!(kind, change_order::Kind::Play(_)))),
-        },
-        _ => None,
     }
 }
 

@@ -1,0 +1,122 @@
+//! What the node's engine must know about a log operation without applying it, so that the engine needs no code for any feature.
+//!
+//! This module is public only for the node's crates. It is no interface for other programs.
+
+use crate::command_info::CommandInfo;
+use crate::ids::RoomCode;
+use crate::order::Order;
+use crate::shard::Shard;
+use crate::wire::log::v1::log_entry::Op;
+use crate::wire::log::v1::{Caller, change_order, library_change};
+
+/// The name of an operation in logs.
+pub fn name(op: &Op) -> &'static str {
+    match op {
+        Op::OpenSession(_) => "open session",
+        Op::Command(command) => {
+            CommandInfo::of_message(command.command.as_ref()).map_or("command", |info| info.name)
+        }
+        Op::PauseUnheard(_) => "pause unheard room",
+        Op::MarkHeard(_) => "mark heard",
+        Op::ExpireRoom(_) => "expire room",
+        Op::RegisterTrack(_) => "register track",
+        Op::ForgetTrack(_) => "forget track",
+        Op::ClockEpoch(_) => "clock epoch",
+        Op::ReplaceNode(_) => "replace node",
+        Op::AddNode(_) => "add node",
+        Op::RemoveNode(_) => "remove node",
+        Op::SetDerived(_) => "set derived",
+        Op::RaiseLevel(_) => "raise level",
+        Op::SetSetting(_) => "change setting",
+        Op::SetMachine(_) => "set machine",
+        Op::HoldLevel(_) => "hold level",
+        Op::TimeMark(_) => "time mark",
+        Op::EndOutage(_) => "end of an outage",
+        Op::Library(_) => "change library",
+        Op::Playlists(_) => "change playlists",
+        Op::Speakers(_) => "change speakers",
+        Op::Plays(_) => "change plays",
+        Op::People(_) => "change people",
+        Op::MarkLost(_) => "mark lost",
+    }
+}
+
+/// The message name of an operation that only the leader itself may propose. `None`: other nodes may forward it.
+pub fn leader_only_name(op: &Op) -> Option<&'static str> {
+    match op {
+        Op::OpenSession(_)
+        | Op::Command(_)
+        | Op::RegisterTrack(_)
+        | Op::ReplaceNode(_)
+        | Op::Library(_)
+        | Op::Playlists(_)
+        | Op::Speakers(_)
+        | Op::Plays(_)
+        | Op::SetSetting(_)
+        | Op::SetMachine(_)
+        | Op::People(_) => None,
+        Op::ForgetTrack(_) => Some("ForgetTrack"),
+        Op::ClockEpoch(_) => Some("ClockEpoch"),
+        Op::EndOutage(_) => Some("EndOutage"),
+        Op::PauseUnheard(_) => Some("PauseUnheard"),
+        Op::SetDerived(_) => Some("SetDerived"),
+        Op::RaiseLevel(_) => Some("RaiseLevel"),
+        Op::HoldLevel(_) => Some("HoldLevel"),
+        Op::TimeMark(_) => Some("TimeMark"),
+        Op::MarkLost(_) => Some("MarkLost"),
+        Op::MarkHeard(_) => Some("MarkHeard"),
+        Op::ExpireRoom(_) => Some("ExpireRoom"),
+        Op::AddNode(_) => Some("AddNode"),
+        Op::RemoveNode(_) => Some("RemoveNode"),
+    }
+}
+
+/// Who asked for a change that is made without a session.
+///
+/// The outer `None` means that the operation is no such change. The inner one means that a node made the change on its own.
+pub fn sessionless_caller(op: &Op) -> Option<Option<&Caller>> {
+    match op {
+        Op::Library(change) => Some(change.caller.as_ref()),
+        Op::Playlists(change) => Some(change.caller.as_ref()),
+        Op::Speakers(change) => Some(change.caller.as_ref()),
+        Op::Plays(change) => Some(change.caller.as_ref()),
+        _ => None,
+    }
+}
+
+/// The nodes that, according to the operation, hold the songs which it makes available for queueing.
+pub fn claimed_holders(op: &Op) -> Option<&[u64]> {
+    match op {
+        Op::RegisterTrack(register) => Some(&register.holders),
+        Op::Library(change) => match change.kind.as_ref()? {
+            library_change::Kind::SetDeferred(set) if !set.confirm.is_empty() => Some(&set.holders),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// The room in which an operation queues a song without a room command, and whether that song plays at once.
+pub fn queued_song(op: &Op) -> Option<(&str, bool)> {
+    let Op::Library(change) = op else { return None };
+    match change.kind.as_ref()? {
+        library_change::Kind::QueueItem(queue) => Some((&queue.room, queue.now)),
+        library_change::Kind::ResumeEntry(resume) => Some((&resume.room, true)),
+        library_change::Kind::Refill(refill) => Some((&refill.room, false)),
+        library_change::Kind::ChangeOrder(order) => match order.kind.as_ref()? {
+            change_order::Kind::StartList(start) => Some((&order.room, start.now)),
+            kind => Some((&order.room, matches!(kind, change_order::Kind::Play(_)))),
+        },
+        _ => None,
+    }
+}
+
+/// Whether going back in a room reaches a song that has left its queue, and that listeners therefore have not fetched.
+pub fn goes_back_beyond_queue(state: &Shard, room: &RoomCode) -> bool {
+    state.stored_order(room).is_some_and(|order| !order.has_history())
+}
+
+/// Whether a room is about to change to a song that listeners have not fetched.
+pub fn is_switching_song(state: &Shard, room: &RoomCode) -> bool {
+    state.stored_order(room).is_some_and(Order::is_switching)
+}
