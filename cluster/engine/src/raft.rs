@@ -1,5 +1,5 @@
-//! Openraft's adapters: log store, state machine, network. Its types stay in here and behind
-//! [`crate::group::shard::Group`]; the modules are public for the tests' sake.
+//! The adapters for openraft: log store, state machine and network. Openraft's types stay in this module and behind
+//! [`crate::group::shard::Group`]. The modules are public so that tests can use them.
 
 pub mod addresses;
 pub(crate) mod admission;

@@ -1,8 +1,8 @@
-//! Who a data folder is: its place, its random incarnation, its cluster and its node id.
+//! The identity of a data folder: its `--id` (called `place` in the code), its random incarnation, its cluster and its Raft id.
 //!
-//! A node that comes back with an empty folder must never pass for the one that voted and
-//! acknowledged before. So a folder gets a random incarnation when it is made, the cluster's
-//! membership names it, and whoever calls a node says which folder is meant.
+//! A node that restarts with an empty folder must never be mistaken for the one that voted and acknowledged entries before. So a
+//! folder gets a random incarnation when it is created, the cluster's membership records it, and every caller states which
+//! incarnation it expects.
 
 use std::fmt;
 use std::io;
@@ -13,12 +13,12 @@ use jam_world::{Disk, World, exists, make_lasting_folder};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-/// The file that says whose data folder it is.
+/// The file that holds the folder's [`Identity`].
 pub const FILE: &str = "identity.json";
 pub const LOCK: &str = "lock";
 /// The folder of the Raft store, within the data folder.
 pub const RAFT: &str = "raft";
-/// Of the whole data folder: whoever changes the format of any file in it raises this number.
+/// The format version of the whole data folder. Increment it when the format of any file in the folder changes.
 const FORMAT: u32 = 1;
 
 /// 128 random bits: a cluster's id, or a folder's incarnation.
@@ -27,12 +27,12 @@ const FORMAT: u32 = 1;
 pub struct Id(pub [u8; 16]);
 
 impl Id {
-    /// A new one.
+    /// Generates a random id.
     pub fn random() -> Self {
         Self(rand::random())
     }
 
-    /// From wire bytes; `None` if they are not 16.
+    /// Parses an id from the wire. Returns `None` unless there are exactly 16 bytes.
     pub fn from_wire(bytes: &[u8]) -> Option<Self> {
         bytes.try_into().ok().map(Self)
     }
@@ -67,44 +67,44 @@ impl TryFrom<String> for Id {
     }
 }
 
-/// How far a folder has come.
+/// The stage of a folder's life cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Stage {
-    /// It belongs to no cluster yet.
+    /// The folder belongs to no cluster yet.
     Empty,
-    /// It founds one, which has not begun.
+    /// The node is founding a cluster, which has not started yet.
     Forming,
-    /// It belongs to one, and its log has not begun.
+    /// The folder belongs to a cluster, but its log has not started yet.
     Joining,
-    /// Its log has begun: it must never be empty again.
+    /// The log has started, so the folder must never be empty again.
     Member,
 }
 
-/// What the folder says of itself.
+/// The contents of the identity file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {
     pub(crate) format: u32,
-    /// The `--id` of its jamd.
+    /// The `--id` of the node that owns the folder.
     pub place: u64,
-    /// Which folder this is.
+    /// The random id that distinguishes this folder from all others.
     pub incarnation: Id,
-    /// How far it has come.
+    /// The stage of its life cycle.
     pub stage: Stage,
     /// Its cluster, unless the stage is `Empty`.
     pub cluster: Option<Id>,
-    /// Its node id, unless the stage is `Empty`. The place's number, or the id that replaced it.
+    /// Its Raft id, unless the stage is `Empty`. This is the `--id`, or the id that was assigned when the node was replaced.
     pub node: Option<u64>,
 }
 
-/// The one field that each format has.
+/// The only field that every version of the identity file has.
 #[derive(Deserialize)]
 struct Format {
     format: u64,
 }
 
 impl Identity {
-    /// Of a new, empty folder.
+    /// Returns the identity of a new, empty folder.
     pub fn fresh(place: u64) -> Self {
         let incarnation = Id::random();
         Self { format: FORMAT, place, incarnation, stage: Stage::Empty, cluster: None, node: None }
@@ -114,24 +114,24 @@ impl Identity {
 /// Why a data folder can't be used.
 #[derive(Debug, thiserror::Error)]
 pub enum FolderError {
-    /// Another process has it.
+    /// Another process holds the folder's lock.
     #[error(
         "another jamd is using the data folder {0}; stop that one, or give this one a folder of its own"
     )]
     InUse(PathBuf),
-    /// It was made for another place.
+    /// The folder was created for another `--id`.
     #[error(
         "the data folder {folder} belongs to node {theirs}; start jamd with --id {theirs}, or give node {ours} its own"
     )]
     OtherPlace {
         /// The folder.
         folder: PathBuf,
-        /// The folder's place.
+        /// The `--id` that the folder belongs to.
         theirs: u64,
-        /// The one asked for.
+        /// The `--id` that this process was started with.
         ours: u64,
     },
-    /// It holds a log and no word of whose.
+    /// The folder holds a log, but its identity file is missing or unreadable.
     #[error(
         "the data folder {folder} holds a log, but {FILE} is {why}: the disk has lost data. Move the folder away, run \
          `jam --servers … cluster replace {place}` against the other nodes, and start jamd again with an empty folder"
@@ -144,7 +144,7 @@ pub enum FolderError {
         /// What is wrong.
         why: String,
     },
-    /// A newer build wrote it.
+    /// A newer build wrote the folder.
     #[error(
         "the data folder {folder} has format {found}, and this jamd knows formats up to {FORMAT}: a newer build wrote it. \
          Nothing is lost: install the build that the other nodes run, and start it again on this folder"
@@ -152,25 +152,25 @@ pub enum FolderError {
     Newer {
         /// The folder.
         folder: PathBuf,
-        /// Its format.
+        /// The folder's format version.
         found: u64,
     },
-    /// The operating system said no.
+    /// An I/O operation failed.
     #[error("can't use the data folder {folder}: {source}")]
     Io {
         /// The folder.
         folder: PathBuf,
-        /// What the operating system said.
+        /// The operating system's error.
         source: io::Error,
     },
 }
 
-/// The `--id` of the node whose data folder this is. Changes nothing, and blocks.
+/// Reads the `--id` of the node that owns a data folder, without changing anything. Blocks.
 pub fn place_of(disk: &dyn Disk, folder: &Path) -> io::Result<u64> {
     Ok(serde_json::from_slice::<Identity>(&disk.read(&folder.join(FILE))?)?.place)
 }
 
-/// An open data folder, this process's alone.
+/// An open data folder, which this process has locked exclusively.
 pub struct Folder {
     world: World,
     path: PathBuf,
@@ -180,7 +180,7 @@ pub struct Folder {
 }
 
 impl Folder {
-    /// Opens the data folder of `place`, or makes it. Blocks.
+    /// Opens or creates the data folder of the node whose `--id` is `place`. Blocks.
     pub fn open(world: &World, path: &Path, place: u64) -> Result<Self, FolderError> {
         let disk = world.disk.as_ref();
         let io = |source| FolderError::Io { folder: path.to_owned(), source };
@@ -191,7 +191,7 @@ impl Folder {
         let identity = match disk.read(&path.join(FILE)) {
             Ok(bytes) => {
                 let unreadable = |error| lost(format!("unreadable ({error})"));
-                // By itself and first: a newer format may look different in all else.
+                // The version is parsed first and by itself, because a newer format may differ in everything else.
                 let Format { format } = serde_json::from_slice(&bytes).map_err(unreadable)?;
                 if format > u64::from(FORMAT) {
                     return Err(FolderError::Newer { folder: path.to_owned(), found: format });
@@ -215,7 +215,7 @@ impl Folder {
                 ours: place,
             });
         }
-        // An earlier start may have written it and failed to sync its name.
+        // An earlier start may have written the identity file and failed to sync its directory entry.
         disk.sync_folder(path).map_err(io)?;
         let changes = watch::Sender::new(identity.stage);
         Ok(Self {
@@ -227,27 +227,27 @@ impl Folder {
         })
     }
 
-    /// Where the folder is.
+    /// Returns the path of the folder.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Where the Raft store lives.
+    /// Returns the path of the Raft store.
     pub fn raft_path(&self) -> PathBuf {
         self.path.join(RAFT)
     }
 
-    /// What it says of itself.
+    /// Returns the current identity.
     pub fn identity(&self) -> Identity {
         self.identity.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Wakes when the stage changes.
+    /// Subscribes to changes of the stage.
     pub fn stage_changes(&self) -> watch::Receiver<Stage> {
         self.changes.subscribe()
     }
 
-    /// As [`Folder::step`], where blocking holds up nothing.
+    /// Runs [`Folder::step`] on a thread that may block.
     pub async fn take_step(
         self: &Arc<Self>,
         next: impl FnOnce(&Identity) -> Option<Step> + Send + 'static,
@@ -257,8 +257,8 @@ impl Folder {
         self.world.blocking(move || this.step(next)).await.map_err(io)?
     }
 
-    /// Takes a step, if `next` says one from what is true now, and makes it durable. Answers what
-    /// is true afterwards. Blocks.
+    /// Calls `next` with the current identity, and durably applies the step that it returns, if any. Returns the
+    /// resulting identity. Blocks.
     pub fn step(
         &self,
         next: impl FnOnce(&Identity) -> Option<Step>,
@@ -283,22 +283,22 @@ impl Folder {
     }
 }
 
-/// A step of a folder's life.
+/// A transition in a folder's life cycle.
 pub enum Step {
-    /// From empty into a cluster.
+    /// An empty folder enters a cluster.
     Into {
-        /// As its founder or as one who joins.
+        /// [`Stage::Forming`] for a founder, or [`Stage::Joining`] for a node that joins.
         stage: Stage,
         /// The cluster.
         cluster: Id,
-        /// As which node.
+        /// The node's Raft id.
         node: u64,
     },
-    /// The log has begun.
+    /// The log has started.
     Begun,
 }
 
-/// Writes the file beside its old self and then over it.
+/// Replaces the identity file atomically, by writing a temporary file and renaming it.
 fn save(disk: &dyn Disk, folder: &Path, identity: &Identity) -> io::Result<()> {
     let beside = folder.join("identity.json.new");
     jam_world::write_and_sync(disk, &beside, &serde_json::to_vec_pretty(identity)?)?;

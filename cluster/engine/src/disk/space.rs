@@ -1,7 +1,7 @@
-//! Room on the disk, which songs, their segments and snapshots promise to each other and leave to the log.
+//! Reservations of disk space for songs, their segments and snapshots, which leave enough space for the log.
 //!
-//! What is on its way counts from when it begins, so that many at once never count on the same room. Below the floor songs write
-//! nothing: without room for the log the node takes no edits.
+//! A transfer reserves its space when it starts, so that concurrent transfers never count on the same space. Below the floor no
+//! song data is written, because a node without space for its log accepts no edits.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -9,26 +9,26 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use jam_world::{Disk, World};
 
-/// Bytes of the disk that songs leave to the log.
+/// The free space that songs must leave for the log.
 pub const FLOOR_BYTES: u64 = 128 << 20;
-/// With less than this a node may not come up.
+/// With less free space than this, a node may fail to start.
 pub(crate) const START_BYTES: u64 = 16 << 20;
 
-/// Why there is no room for something.
+/// Why space could not be reserved.
 #[derive(Debug, thiserror::Error)]
 pub enum RoomError {
-    /// The disk is full, or what is left is promised.
+    /// The disk is full, or the remaining space is reserved.
     #[error("the disk has no space for {needed} more bytes")]
     Full {
-        /// Bytes that it needs.
+        /// The number of bytes needed.
         needed: u64,
     },
-    /// It could not be asked.
+    /// The free space could not be queried.
     #[error(transparent)]
     Disk(#[from] io::Error),
 }
 
-/// What is promised of one disk. Clones promise the same room.
+/// The space reservations on one disk. Clones share them.
 #[derive(Clone, Debug)]
 pub struct DiskRoom {
     disk: Arc<dyn Disk>,
@@ -36,7 +36,7 @@ pub struct DiskRoom {
     promised: Arc<Mutex<u64>>,
 }
 
-/// Room for bytes that are on their way. What is left of it when it is dropped is free again.
+/// A reservation of disk space for bytes that are yet to be written. Dropping it releases the unused part.
 #[derive(Debug)]
 pub struct Promise {
     disk: Arc<dyn Disk>,
@@ -46,24 +46,24 @@ pub struct Promise {
 }
 
 impl DiskRoom {
-    /// Of the disk where `folder` is.
+    /// Tracks reservations on the disk that holds `folder`.
     pub fn new(world: &World, folder: &Path) -> Self {
         Self { disk: world.disk.clone(), folder: folder.into(), promised: Arc::default() }
     }
 
-    /// Promises room for so many bytes, unless there is none besides what is promised already.
+    /// Reserves `bytes`. Fails if they do not fit above [`FLOOR_BYTES`] and the existing reservations.
     pub fn promise(&self, bytes: u64) -> Result<Promise, RoomError> {
         self.promise_above(FLOOR_BYTES, bytes)
     }
 
-    /// What songs could still be promised; negative below the floor. Blocks.
+    /// Returns how many bytes songs could still reserve, which is negative below the floor. Blocks.
     #[doc(hidden)]
     pub fn spare_bytes(&self) -> io::Result<i64> {
         let free = i64::try_from(self.disk.free_bytes(&self.folder)?).unwrap_or(i64::MAX);
         Ok(free.saturating_sub_unsigned(*lock(&self.promised) + FLOOR_BYTES))
     }
 
-    /// As [`DiskRoom::promise`], for what may leave less free than songs do.
+    /// Like [`DiskRoom::promise`], for data that may use a lower `floor` than songs do.
     pub fn promise_above(&self, floor: u64, bytes: u64) -> Result<Promise, RoomError> {
         let mut promised = lock(&self.promised);
         if self.disk.free_bytes(&self.folder)? < bytes.saturating_add(*promised + floor) {
@@ -77,7 +77,7 @@ impl DiskRoom {
 }
 
 impl Promise {
-    /// Before so many of the bytes are written: others may have filled the disk meanwhile. Blocks.
+    /// Checks that `bytes` still fit before they are written, since others may have filled the disk in the meantime. Blocks.
     pub fn check(&self, bytes: usize) -> Result<(), RoomError> {
         let bytes = bytes as u64;
         if self.disk.free_bytes(&self.folder)? < bytes.saturating_add(FLOOR_BYTES) {
@@ -86,7 +86,7 @@ impl Promise {
         Ok(())
     }
 
-    /// So many of them are written: the disk itself says so from here on.
+    /// Releases `bytes` of the reservation once they are written, since the disk's free space now accounts for them.
     pub fn written(&mut self, bytes: usize) {
         self.free((bytes as u64).min(self.left));
     }
@@ -107,10 +107,10 @@ fn lock(promised: &Mutex<u64>) -> MutexGuard<'_, u64> {
     promised.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Before the log is opened: on a full disk, what can be sent or made again goes. Blocks.
+/// If the disk is full, deletes files that can be uploaded or generated again. Call this before the log is opened. Blocks.
 ///
 /// # Errors
-/// Those of the disk.
+/// Returns any I/O error.
 pub fn make_room_to_start(world: &World, data: &Path) -> io::Result<()> {
     let disk = world.disk.as_ref();
     if !jam_world::exists(disk, data)? || disk.free_bytes(data)? >= FLOOR_BYTES {
@@ -145,7 +145,7 @@ pub fn make_room_to_start(world: &World, data: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// What is to be done about a full disk, if it is full.
+/// Returns advice for the operator if the disk is full.
 pub fn advice_if_full(world: &World, data: &Path) -> Option<String> {
     let free = world.disk.free_bytes(data).ok()?;
     (free < START_BYTES).then(|| advice(data))

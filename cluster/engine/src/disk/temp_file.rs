@@ -1,4 +1,4 @@
-//! Files that are written before they have a name of their own.
+//! Temporary files, which are renamed once they are complete.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use jam_proto::ids::ContentHash;
 use jam_world::{Disk, File, Open};
 
-/// Where temp_files are written.
+/// A folder in which temporary files are created.
 #[derive(Debug)]
 pub struct TempFiles {
     disk: Arc<dyn Disk>,
@@ -18,15 +18,15 @@ pub struct TempFiles {
 }
 
 impl TempFiles {
-    /// In `folder`, with names that end in `extension`.
+    /// Creates temporary files in `folder`, with names that end in `extension`.
     pub fn new(disk: Arc<dyn Disk>, folder: PathBuf, extension: &'static str) -> Self {
         Self { disk, folder, extension, begun: AtomicU64::new(0) }
     }
 
-    /// Begins an empty one, instead of one that an earlier process left. Blocks.
+    /// Creates an empty file, replacing any file of that name that an earlier process left. Blocks.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// Returns any I/O error.
     pub fn begin(&self) -> io::Result<TempFile> {
         let number = self.begun.fetch_add(1, Ordering::Relaxed);
         let path = self.folder.join(format!("{number}.{}", self.extension));
@@ -35,7 +35,7 @@ impl TempFiles {
     }
 }
 
-/// A file that is being written. If it is dropped before it was renamed, it is gone.
+/// A file that is being written. Dropping it deletes the file, unless it was renamed.
 #[derive(Debug)]
 pub struct TempFile {
     disk: Arc<dyn Disk>,
@@ -45,27 +45,27 @@ pub struct TempFile {
 }
 
 impl TempFile {
-    /// Adds bytes. Blocks.
+    /// Appends bytes. Blocks.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// Returns any I/O error.
     pub fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.file.write_at(bytes, self.hasher.count())?;
         self.hasher.update(bytes);
         Ok(())
     }
 
-    /// Of what was written so far.
+    /// Returns the hash of the bytes written so far.
     pub fn hash(&self) -> ContentHash {
         ContentHash(*self.hasher.finalize().as_bytes())
     }
 
-    /// How much was written so far.
+    /// Returns the number of bytes written so far.
     pub fn bytes(&self) -> u64 {
         self.hasher.count()
     }
 
-    /// Where it is.
+    /// Returns the path of the file.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -73,7 +73,7 @@ impl TempFile {
 
 impl Drop for TempFile {
     fn drop(&mut self) {
-        // After a rename there is none of that name. Whoever owns the folder clears away one that can't be removed.
+        // After a rename there is no file of that name. If the removal fails, the folder's owner cleans the file up.
         let _ = self.disk.remove(&self.path);
     }
 }

@@ -1,4 +1,4 @@
-//! Waiting for a disk that is full or fails.
+//! Waits for a full or failing disk to recover.
 
 use std::error::Error;
 use std::io;
@@ -12,27 +12,27 @@ use tokio::time::sleep;
 
 use crate::disk::space::{START_BYTES, advice_if_full};
 
-/// Between two looks at the room, and before the first attempt.
+/// The interval between checks of the free space, and the delay before the first attempt.
 const PAUSE_MIN: Duration = Duration::from_millis(250);
-/// An attempt may write the whole store.
+/// The longest delay between attempts. An attempt may rewrite the whole store.
 const PAUSE_MAX: Duration = Duration::from_secs(4);
 
-/// The pauses between attempts to open what lies in a folder.
+/// The backoff between attempts to open the files in a folder.
 pub struct Pauses {
     world: World,
     folder: PathBuf,
     next: Duration,
-    /// What was logged last, so that it is logged once.
+    /// The last message that was logged, so that it is not repeated.
     told: String,
 }
 
 impl Pauses {
-    /// For the disk where `folder` is.
+    /// Creates a backoff for the disk that holds `folder`.
     pub fn new(world: &World, folder: &Path) -> Self {
         Self { world: world.clone(), folder: folder.into(), next: PAUSE_MIN, told: String::new() }
     }
 
-    /// Pauses, and goes on doing so while the disk is known to be full.
+    /// Sleeps for the current delay, and then for as long as the disk is known to be full.
     pub async fn until_there_is_room(&mut self) {
         sleep(self.next).await;
         loop {
@@ -48,7 +48,7 @@ impl Pauses {
         }
     }
 
-    /// An attempt has failed, so the next pause is longer.
+    /// Records a failed attempt, which lengthens the next delay.
     pub fn failed(&mut self, error: &dyn Error) {
         self.next = PAUSE_MAX.min(self.next * 2);
         self.tell(format!("{error}; retrying"));
@@ -62,17 +62,18 @@ impl Pauses {
     }
 }
 
-/// A start that may have to wait for the disk. Clones are the same one.
+/// Tracks whether a starting node is waiting for its disk. Clones share the state.
 #[derive(Clone, Debug, Default)]
 pub struct DiskWait(Arc<AtomicBool>);
 
 impl DiskWait {
-    /// Whether it does so now.
+    /// Returns whether the node is waiting now.
     pub fn is_waiting(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// Makes attempts for as long as they find the disk of `folder` full or failing. Each is told whether one has failed before.
+    /// Retries `attempt` for as long as it fails because the disk of `folder` is full or failing. Its argument says whether an
+    /// earlier attempt has failed.
     pub async fn persevere<T, E, Attempt>(
         &self,
         world: &World,
@@ -98,7 +99,7 @@ impl DiskWait {
     }
 }
 
-/// Whether an error comes from a disk that is full or fails. Wrong rights or a wrong path need an operator at once.
+/// Returns whether an error comes from a full or failing disk. Wrong permissions or a wrong path need an operator at once.
 fn may_pass(error: &(dyn Error + 'static)) -> bool {
     let causes = std::iter::successors(Some(error), |&error| error.source());
     causes.filter_map(|cause| cause.downcast_ref::<io::Error>()).any(system::is_disk_fault)

@@ -1,8 +1,8 @@
-//! Where a node is reached, as the membership has it.
+//! The addresses of a node, as stored in the membership.
 //!
-//! Records of the first releases have one address, which is a text. A record with two is a text as well, since openraft's
-//! membership is read by its positions and has no room for another field: `2 CLIENTS PEERS`, the version and the addresses. No address has a space
-//! in it.
+//! Records of the first releases have one address, as a string. A record with two addresses is a string as well, because the
+//! membership is encoded by position and has no room for another field. Its form is `2 CLIENTS PEERS`: the version and the
+//! addresses. Addresses contain no spaces.
 
 use std::fmt;
 
@@ -10,23 +10,23 @@ use serde::{Deserialize, Serialize};
 
 const VERSION: &str = "2";
 
-/// The addresses of a node's doors. They are equal if it has one.
+/// The addresses of a node's client port and peer port. They are equal if the node has a single port.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
 pub struct Addresses {
-    /// For clients.
+    /// The address for clients.
     pub clients: String,
-    /// For other nodes.
+    /// The address for other nodes.
     pub peers: String,
 }
 
 impl Addresses {
-    /// Of a node with one door.
+    /// Returns the addresses of a node with a single port.
     pub fn one(address: String) -> Self {
         Self { clients: address.clone(), peers: address }
     }
 
-    /// As a node says them; `clients` is empty if it has one door.
+    /// Returns the addresses that a node advertises. `clients` is empty if it has a single port.
     pub fn told(clients: &str, peers: &str) -> Self {
         let clients = if clients.is_empty() { peers } else { clients };
         Self { clients: clients.to_owned(), peers: peers.to_owned() }
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
     use crate::raft::types::PeerNode;
 
-    /// As the first releases have it.
+    /// The record of the first releases.
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
     struct OldNode {
         address: String,
@@ -85,7 +85,7 @@ mod tests {
         assert_eq!(
             postcard::to_stdvec(&node).expect("bytes"),
             bytes,
-            "one door needs no new record"
+            "a single port needs no new record"
         );
     }
 

@@ -1,4 +1,4 @@
-//! What a new node must show before it votes, as the leader remembers it.
+//! The leader's record of what a new node must prove before it may vote.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -12,8 +12,8 @@ use crate::disk::identity::Id;
 /// A standby reports every second.
 const READY_FOR: Duration = Duration::from_secs(2);
 
-/// The admissions that this node, as the leader, has begun. They are in memory only: a leader that was started again, or
-/// is elected again, begins them anew, which asks the new node for more and never for less.
+/// The admissions that this node has started as the leader. They are kept in memory only. A leader that restarts or is re-elected
+/// starts them again, which may require more of the new node but never less.
 #[derive(Debug, Default)]
 pub struct Admissions {
     begun: Mutex<BTreeMap<u64, Admission>>,
@@ -26,14 +26,14 @@ struct Admission {
     incarnation: Id,
     term: u64,
     index: u64,
-    /// When its last report showed that it has caught up, and at which log index it held the songs.
+    /// When its last report showed that it had caught up, and the log index at which it held the songs.
     ready_at: Option<(Instant, u64)>,
 }
 
 impl Admissions {
-    /// The log index that `node` must have applied when it says that it holds all songs: the leader's last one when it was
-    /// first asked in this term. What was acknowledged before is at or below it. What is acknowledged later is on a majority
-    /// of the voters of that time, none of which is the node that is replaced.
+    /// Returns the log index that `node` must have applied when it reports that it holds all songs: the leader's last index when
+    /// the node first asked in this term. Everything acknowledged before is at or below that index. Anything acknowledged later
+    /// is on a majority of the voters of that time, which does not include the node being replaced.
     pub fn required(&self, node: u64, incarnation: Id, term: u64, last_index: u64) -> u64 {
         let mut begun = self.begun.lock().unwrap_or_else(PoisonError::into_inner);
         begun.retain(|_, admission| admission.term == term);

@@ -1,9 +1,9 @@
-//! What a message of another node may say of terms and log ids: checked before Raft hears of it.
+//! Validates the terms and log ids in another node's message before it is passed to Raft.
 //!
-//! Openraft believes its peers. It takes over any higher term and keeps it, and computes the next one as `term + 1`: at the
-//! highest term that panics in a debug build and gives term 0 in a release, which fails an assertion. One forged message
-//! would end the node for good, since the vote is on its disk by then. Its assertions about log ids also hold only for
-//! messages that a node of this cluster made.
+//! Openraft trusts its peers. It adopts and stores any higher term, and computes the next one as `term + 1`. At the highest term
+//! that panics in a debug build, and in a release build gives term 0, which fails an assertion. One forged message would disable
+//! the node permanently, since the vote is on its disk by then. Openraft's assertions about log ids also hold only for messages
+//! that a node of this cluster created.
 
 use jam_proto::place;
 use openraft::raft::{
@@ -18,20 +18,20 @@ use super::types::{LogId, SnapshotMeta, Types, Vote, after};
 
 /// How far a term may be above a node's own: more elections than a cluster holds in centuries.
 pub const TERMS_AHEAD_MAX: u64 = 1 << 32;
-/// The highest term that is believed. The distance to the end leaves room for elections.
+/// The highest term that is accepted. The distance to `u64::MAX` leaves room for elections.
 pub const TERM_MAX: u64 = u64::MAX - TERMS_AHEAD_MAX;
-/// The highest index of a log entry that is believed. No log gets there by counting.
+/// The highest log index that is accepted. No real log grows that long.
 pub const INDEX_MAX: u64 = u64::MAX / 2;
 
 /// Why a message is not passed to Raft.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OutOfBounds {
-    /// Somebody speaks for another node.
+    /// The message carries the vote of a node other than its sender.
     #[error("node {} sent a message in the name of node {}", place::of(*.from), place::of(*.of))]
     NotTheSender {
-        /// Who called.
+        /// The sender.
         from: u64,
-        /// Whose vote the message carries.
+        /// The node whose vote the message carries.
         of: u64,
     },
     /// A term that no election can have reached.
@@ -41,17 +41,17 @@ pub enum OutOfBounds {
         place::of(*.from)
     )]
     TermTooHigh {
-        /// Who called or answered.
+        /// The sender of the request or response.
         from: u64,
-        /// The term it named.
+        /// The term in the message.
         term: u64,
         /// The last term that this node knows.
         own: u64,
     },
-    /// What no node of the cluster can have made.
+    /// A message that no node of the cluster can have created.
     #[error("node {} sent a message that contradicts itself: {what}", place::of(*.from))]
     Contradiction {
-        /// Who called.
+        /// The sender.
         from: u64,
         /// What is wrong with it.
         what: &'static str,
@@ -64,15 +64,15 @@ impl From<OutOfBounds> for Status {
     }
 }
 
-/// The term in a log id.
+/// Returns the term of a log id.
 pub fn term_of(id: LogId) -> u64 {
     id.committed_leader_id().term
 }
 
-/// What a message is measured by.
+/// The state that a message is validated against.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// The node that sent it.
+    /// The sender of the message.
     pub from: u64,
     /// The last term that this node knows.
     pub own_term: u64,
@@ -81,8 +81,8 @@ pub struct Bounds {
 }
 
 impl Bounds {
-    /// Checks a term by itself, of a request or an answer. A node that knows of no term yet can't measure the distance: it
-    /// may join a cluster that is at any term.
+    /// Checks the term of a request or response. A node that knows no term yet can't check the distance, because the cluster that
+    /// it joins may be at any term.
     pub fn term(&self, term: u64) -> Result<(), OutOfBounds> {
         let is_near = term <= self.own_term.saturating_add(TERMS_AHEAD_MAX);
         if term <= TERM_MAX && (is_near || self.own_term == 0) {
@@ -91,7 +91,7 @@ impl Bounds {
         Err(OutOfBounds::TermTooHigh { from: self.from, term, own: self.own_term })
     }
 
-    /// Checks what a candidate asks.
+    /// Checks a candidate's vote request.
     pub fn candidate(&self, request: &VoteRequest<Types>) -> Result<(), OutOfBounds> {
         self.check_candidate(request)
     }
@@ -132,7 +132,7 @@ impl Bounds {
         Ok(())
     }
 
-    /// Checks what a leader's snapshot covers.
+    /// Checks the metadata of a leader's snapshot.
     pub fn snapshot(&self, vote: &Vote, meta: &SnapshotMeta) -> Result<(), OutOfBounds> {
         self.vote(vote, true)?;
         let Some(last) = meta.last_log_id else {
@@ -149,7 +149,7 @@ impl Bounds {
         Ok(())
     }
 
-    /// Checks a leader's wish to hand over.
+    /// Checks a request to transfer leadership.
     pub fn transfer(&self, request: &TransferLeaderRequest<Types>) -> Result<(), OutOfBounds> {
         self.check_transfer(request)
     }
@@ -162,7 +162,7 @@ impl Bounds {
         request.last_log_id().map_or(Ok(()), |last| self.log_id(*last, request.from_leader()))
     }
 
-    /// A vote must be its sender's own, and a leader's or a candidate's as the message is.
+    /// Checks that a vote is the sender's own, and that it is a leader's vote if `leads` and a candidate's otherwise.
     fn vote(&self, vote: &Vote, leads: bool) -> Result<(), OutOfBounds> {
         if vote.leader_id.voted_for != self.from {
             return Err(OutOfBounds::NotTheSender {
@@ -179,7 +179,7 @@ impl Bounds {
         self.term(vote.leader_id.term)
     }
 
-    /// No log holds an entry of a later term than that of its leader.
+    /// Checks a log id. No log holds an entry of a later term than its leader's.
     fn log_id(&self, id: LogId, vote: &Vote) -> Result<(), OutOfBounds> {
         if term_of(id) > vote.leader_id.term {
             return Err(self.contradiction("a log entry of a later term than the message"));
@@ -190,7 +190,7 @@ impl Bounds {
         Ok(())
     }
 
-    /// Where entries are committed here, none of a later term can be.
+    /// Checks that an entry at an index that is committed here has no later term than the last committed entry.
     fn follows_committed(&self, id: LogId) -> Result<(), OutOfBounds> {
         match self.committed {
             Some(committed) if id.index <= committed.index && term_of(id) > term_of(committed) => {
@@ -205,9 +205,9 @@ impl Bounds {
     }
 }
 
-/// An answer that may tell of a later term.
+/// A response that may report a higher term.
 pub trait TellsTerm {
-    /// The term it tells of.
+    /// Returns the term that it reports, if any.
     fn term(&self) -> Option<u64>;
 }
 

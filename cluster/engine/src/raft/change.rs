@@ -11,12 +11,12 @@ use super::handle::Handle;
 use super::type_config::TypeConfig;
 use super::types::{PeerNode, StoredMembership};
 
-/// For one change of the membership. The node that joins asks again.
+/// The timeout of one membership change. The joining node retries.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl<C: TypeConfig> Handle<C> {
-    /// Makes a change that was chosen for the membership `before`, and relies on `holders`: Raft ids, each with the log index at
-    /// which it held all essential songs. False: the choice is outdated, and nothing was changed.
+    /// Commits a change that was chosen for the membership `before`. It relies on `holders`, which are Raft ids, each with the
+    /// log index at which that node held all essential songs. Returns false, and changes nothing, if the choice is outdated.
     pub(crate) async fn change_voters(
         self: &Arc<Self>,
         before: &StoredMembership,
@@ -44,7 +44,7 @@ impl<C: TypeConfig> Handle<C> {
         // Any change may complete an unfinished demotion, whose nodes must stay as learners.
         let this = self.clone();
         let retain = self.state.read().shard.grows_by_tokens();
-        // A caller that hangs up must not stop a change between its two steps.
+        // A caller that disconnects must not cancel a change between its two steps.
         let changing =
             tokio::spawn(async move { this.raft.change_membership(change, retain).await });
         match tokio::time::timeout(CHANGE_TIMEOUT, changing).await {

@@ -1,8 +1,8 @@
-//! The worker that brings sled up to date, behind the journal's back.
+//! The background worker that copies the journal's changes into sled.
 //!
-//! What it does takes long (milliseconds, on a slow disk seconds) and nobody on a command's way waits
-//! for it: it tells sled what the journal has, a good deal at a time, makes that durable once a
-//! generation of the journal is full, keeps snapshots, and removes what they cover.
+//! Its work is slow (milliseconds, or seconds on a slow disk), so no command waits for it. It writes the journal's
+//! changes to sled in large batches, syncs sled when a generation of the journal is full, stores snapshots, and removes
+//! the entries that they cover.
 
 use std::io;
 use std::sync::Arc;
@@ -19,30 +19,30 @@ use super::pending::{Pending, encode};
 use super::types::{LogId, Vote, after};
 use super::vote_file::{Promise, VoteFile};
 
-/// Keys removed in one batch, so that the log's own writes get in between.
+/// The number of keys removed in one batch, so that the log's own writes can run in between.
 const KEYS_PER_BATCH: usize = 512;
 
-/// A change that the journal has, unless it says otherwise.
+/// A change to the log. All but [`Change::Committed`] are in the journal.
 pub enum Change {
-    /// An entry at the end, and its encoding.
+    /// Appends an entry, given by its id and its encoding.
     Append(LogId, Vec<u8>),
-    /// A vote.
+    /// Stores a vote.
     Vote(Vote),
-    /// The entries from `from` to the end are gone.
+    /// Removes the entries from `from` to the end.
     Truncate {
-        /// The first one to go.
+        /// The index of the first entry to remove.
         from: u64,
         /// The last log id afterwards.
         last: Option<LogId>,
     },
-    /// The entries up to this one are gone.
+    /// Removes the entries up to and including this one.
     Purge(LogId),
-    /// How far the log is committed. Not in the journal: it may be lost.
+    /// Stores the last committed log id. It is not journaled, so it may be lost.
     Committed(LogId),
 }
 
 impl Change {
-    /// As the journal has it.
+    /// Returns the journal step for this change, if it is journaled.
     pub fn step(&self) -> Option<Step<'_>> {
         Some(match self {
             Self::Append(id, bytes) => Step::Append { id: *id, entry: bytes },
@@ -54,66 +54,66 @@ impl Change {
     }
 }
 
-/// What is to be done. Jobs are done in order.
+/// A job for the checkpointer. Jobs run in order.
 pub enum Job {
-    /// Tells sled.
+    /// Writes changes to sled, without syncing.
     Log(Vec<Change>),
-    /// Makes all that sled was told durable, and then the promise that it is.
+    /// Syncs sled, and then records in the vote file what is durable.
     Checkpoint {
-        /// What sled has from here on.
+        /// What sled holds once it is synced.
         promise: Promise,
-        /// Told when it is done; dropped if it failed.
+        /// Signaled on success, and dropped on failure.
         done: Sender<()>,
     },
-    /// Sets and removes keys that are not the log's, durably.
+    /// Durably sets and removes keys that do not belong to the log.
     Put {
-        /// Keys with their new values; `None` removes.
+        /// Keys with their new values. `None` removes the key.
         pairs: Vec<(Vec<u8>, Option<Vec<u8>>)>,
-        /// When it is durable.
+        /// Signaled when the write is durable.
         done: Done,
     },
-    /// Nothing: all jobs before it are done.
+    /// Signals that all earlier jobs are done.
     Barrier {
-        /// Told when it is its turn.
+        /// Signaled when the job is reached.
         done: Sender<()>,
     },
-    /// Lets go of the files and ends the worker.
+    /// Closes the files and ends the worker.
     Close {
-        /// Told when it is done.
+        /// Signaled when the files are closed.
         done: Sender<()>,
     },
 }
 
 /// The worker's own state.
 pub struct Checkpointer {
-    /// The machine.
+    /// The environment that the node runs in.
     pub world: World,
     /// The database.
     pub db: Arc<dyn Database>,
-    /// The small file beside it.
+    /// The vote file beside the database.
     pub vote_file: VoteFile,
     /// Whether the store works.
     pub fault: Arc<StoreFault>,
-    /// sled knows every entry of the log below this index.
+    /// Every log entry below this index has been written to sled.
     pub written: Arc<AtomicU64>,
 }
 
 impl Checkpointer {
-    /// Runs until it is closed, or nobody can send jobs any more.
+    /// Runs until it is closed, or until all senders of jobs are dropped.
     pub async fn run(mut self, mut jobs: UnboundedReceiver<Job>) {
         while let Some(job) = jobs.recv().await {
             pace(&self.world).await;
             match job {
-                // The latch holds the reason of a failure.
+                // `fault` has recorded any error.
                 Job::Log(changes) => drop(self.attempt(|this| this.log(changes))),
                 Job::Checkpoint { promise, done } => {
                     if self.attempt(|this| this.checkpoint(promise)).is_ok() {
-                        // The writer waits for it, or has ended.
+                        // The writer either waits for this or has ended.
                         let _ = done.send(());
                     }
                 }
                 Job::Put { pairs, done } => {
-                    // Whoever asked may have gone; what is durable stays so.
+                    // The caller may be gone, which does not affect the write.
                     let _ = done.send(self.attempt(|this| this.put(pairs)));
                 }
                 Job::Barrier { done } => drop(done.send(())),
@@ -126,7 +126,7 @@ impl Checkpointer {
         }
     }
 
-    /// After the first error this worker writes nothing any more.
+    /// Runs `work` and records its error. After the first error this worker writes nothing more.
     fn attempt(&mut self, work: impl FnOnce(&mut Self) -> io::Result<()>) -> io::Result<()> {
         self.fault.check()?;
         let result = work(self);
@@ -147,7 +147,7 @@ impl Checkpointer {
             match &change {
                 Change::Append(id, _) => written = Some(after(Some(*id))),
                 Change::Truncate { from, last } => {
-                    // The promise falls first, so that sled is never behind it.
+                    // The vote file is lowered first, so that sled is never behind it.
                     self.lower(*last)?;
                     self.written.fetch_min(*from, Ordering::AcqRel);
                     written = None;
@@ -164,8 +164,8 @@ impl Checkpointer {
         if let Some(written) = written {
             self.written.store(written, Ordering::Release);
         }
-        // Only now: were the entries removed before sled knows that they are purged, a power cut in between would
-        // leave a log that ends before what was promised.
+        // This must come last. If the entries were removed before sled recorded the purge, a power cut in between would leave a
+        // log that ends before the last log id in the vote file.
         if let Some(upto) = purged {
             self.purge(upto)?;
         }
@@ -203,7 +203,7 @@ impl Checkpointer {
     }
 }
 
-/// A simulated disk takes its time here.
+/// Sleeps for the write latency of a simulated disk. Returns at once on a real disk.
 pub async fn pace(world: &World) {
     if let Some(pause) = world.disk.pace() {
         tokio::time::sleep(pause).await;

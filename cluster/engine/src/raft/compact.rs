@@ -1,6 +1,6 @@
-//! Rewrites the store of a stopped node, so that its files hold only what is live.
+//! Rewrites the store of a stopped node, so that its files hold only live data.
 //!
-//! sled and the journal overwrite old bytes only when they need the room. A crash at any step leaves a store that opens.
+//! sled and the journal overwrite old bytes only when they need the space. A crash at any step leaves a store that opens.
 
 use std::io;
 use std::path::Path;
@@ -18,7 +18,7 @@ use super::types::LogId;
 
 const KEYS_PER_WRITE: usize = 64;
 
-/// Compacts the store in `folder`, which is on this machine's own disk. Returns the last log index that is gone. Blocks.
+/// Compacts the store in `folder`, which must be on the real disk. Returns the last purged log index. Blocks.
 pub fn compact(world: &World, folder: &Path, place: u64) -> Result<Option<u64>, StoreError> {
     let opened = Opened::open(world, folder, place, FILE_BYTES)?;
     rewrite(world, folder, opened)
@@ -42,12 +42,12 @@ fn rewrite(world: &World, folder: &Path, opened: Opened) -> io::Result<Option<u6
         system::exchange_databases(&other, &sled)?;
         world.disk.sync_folder(folder)?;
     }
-    // The old store, or a copy that failed.
+    // `other` now holds either the old store or a failed copy.
     copied.and(std::fs::remove_dir_all(&other))?;
     Ok(purged.map(|id| id.index))
 }
 
-/// The last entry of the log that the snapshot has.
+/// Returns the id of the snapshot's last entry, if the log still holds that entry.
 fn covered(db: &dyn Database) -> io::Result<Option<LogId>> {
     let Some(last) = load_from(db)?.and_then(|(meta, _)| meta.last_log_id) else { return Ok(None) };
     let there = walk(db, last.index, last.index).next().transpose()?;

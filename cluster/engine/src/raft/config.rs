@@ -1,4 +1,4 @@
-//! What a group is started with.
+//! The configuration that a Raft group is started with.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -7,20 +7,20 @@ use super::addresses::Addresses;
 use super::handle::{Levels, Timing};
 use crate::net::credential::Credential;
 
-/// Of one node.
+/// One node's configuration of the group.
 #[derive(Clone, Debug)]
 pub struct GroupConfig {
     /// This node's `--id`.
     pub place: u64,
     /// Its data folder.
     pub data: PathBuf,
-    /// Where it is reached.
+    /// The addresses at which it is reached.
     pub addresses: Addresses,
-    /// All places and where nodes reach them, this one included.
+    /// The peer address of every node, this one included, by `--id`.
     pub peers: BTreeMap<u64, String>,
-    /// What calls to the peers carry.
+    /// The credential for calls to peers.
     pub credential: Credential,
-    /// Raft's numbers.
+    /// Raft's timeouts and limits.
     pub timing: Timing,
     /// The feature levels of this node.
     pub levels: Levels,

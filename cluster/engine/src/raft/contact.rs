@@ -1,9 +1,9 @@
-//! Whether this node is in contact with a live leader, and since when it is not.
+//! Tracks whether this node is in contact with a live leader, and for how long it has not been.
 //!
-//! Openraft tells a follower who leads, not when that leader was heard last: a follower that is cut off from its peers
-//! names the old leader for as long as the cut lasts. So each append and heartbeat is noted as it comes in, and on the leader
-//! each look that finds a live lease. A leader without a lease says so in what it sends, and does not count: it leads nobody
-//! where its messages arrive and no answer comes back.
+//! Openraft reports who leads, but not when that leader was last heard: a partitioned follower names the old leader for as long
+//! as the partition lasts. So a follower records each append and heartbeat as it arrives, and a leader records each check that
+//! finds its lease valid. A leader without a lease says so in its messages, which then do not count: if its messages arrive but
+//! no response comes back, it is not leading anyone.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -11,17 +11,17 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// An election takes less on a healthy network, however short its timeout is.
+/// On a healthy network an election takes less than this, however short its timeout is.
 const SILENCE_MIN: Duration = Duration::from_secs(1);
-/// And less than so many of the longest timeouts, even where votes are split.
+/// An election also takes less than this many of the longest election timeouts, even with split votes.
 const ELECTIONS_MAX: u32 = 10;
 
-/// What a node can say of its leader.
+/// The state of a node's contact with its leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Contact {
     /// A live leader was heard a moment ago.
     Live,
-    /// None was heard for so long. What this node knows may be old.
+    /// No live leader was heard for this long, so this node's state may be outdated.
     Stale(Duration),
 }
 
@@ -31,7 +31,7 @@ impl Contact {
         self == Self::Live
     }
 
-    /// As it goes on the wire: for how long none was heard, ms; `None`: one is.
+    /// Returns the wire form: the milliseconds since a live leader was heard, or `None` while the contact is live.
     pub fn stale_ms(self) -> Option<u64> {
         match self {
             Self::Live => None,
@@ -40,16 +40,16 @@ impl Contact {
     }
 }
 
-/// How long no leader may be heard before a node says so.
+/// Returns how long a node may go without hearing a leader before its contact is stale.
 pub fn silence_max(election_max: Duration) -> Duration {
     SILENCE_MIN.max(election_max * ELECTIONS_MAX)
 }
 
-/// Judges how a node stands that last heard a live leader `silent` ago.
+/// Classifies the contact of a node that last heard a live leader `silent` ago.
 pub fn judge(silent: Silence, election_max: Duration) -> Contact {
     match silent {
         Silence::For(silent) if silent < silence_max(election_max) => Contact::Live,
-        // Whoever was never heard may have gone on without this node for as long as it was away.
+        // If no leader was heard since the start, the cluster may have advanced for as long as this node was down.
         Silence::For(silent) | Silence::SinceStart(silent) => Contact::Stale(silent),
     }
 }
@@ -57,14 +57,14 @@ pub fn judge(silent: Silence, election_max: Duration) -> Contact {
 /// For how long no live leader was heard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Silence {
-    /// Since the last one was heard.
+    /// The time since one was last heard.
     For(Duration),
-    /// Never since Raft started here, so long ago.
+    /// None was heard since Raft started on this node, this long ago.
     SinceStart(Duration),
 }
 
 impl Silence {
-    /// How long it has lasted.
+    /// Returns how long the silence has lasted.
     pub fn duration(self) -> Duration {
         match self {
             Self::For(silent) | Self::SinceStart(silent) => silent,
@@ -72,18 +72,18 @@ impl Silence {
     }
 }
 
-/// When a live leader was heard last.
+/// When a live leader was last heard.
 #[derive(Debug)]
 pub struct LastHeard {
     started: Instant,
     heard: Mutex<Option<Instant>>,
-    /// The last log index that was committed when a leader was heard first.
+    /// The commit index of the first leader that was heard, at that time.
     goal: OnceLock<u64>,
     is_alone: AtomicBool,
 }
 
 impl LastHeard {
-    /// Nobody was heard yet; Raft starts now.
+    /// Creates the state of a node whose Raft starts now and has heard no leader yet.
     pub fn new(started: Instant) -> Self {
         Self {
             started,
@@ -93,7 +93,7 @@ impl LastHeard {
         }
     }
 
-    /// A live leader was heard.
+    /// Records that a live leader was heard.
     pub fn note(&self, at: Instant) {
         *self.heard.lock().unwrap_or_else(PoisonError::into_inner) = Some(at);
     }
@@ -110,24 +110,24 @@ impl LastHeard {
         self.is_alone.load(Ordering::Relaxed)
     }
 
-    /// A live leader was heard, elsewhere. It has committed the log up to the index `committed`.
+    /// Records that another node was heard as a live leader, whose commit index is `committed`.
     pub fn note_leader(&self, at: Instant, committed: u64) {
         self.note(at);
         self.goal.get_or_init(|| committed);
     }
 
-    /// This node leads, and its first entry is applied: it has all that was ever committed.
+    /// Records that this node leads and has applied its first entry, so that it has everything that was ever committed.
     pub fn note_complete(&self) {
         self.goal.get_or_init(|| 0);
     }
 
-    /// Whether this node, which has applied the log up to the index `applied`, has all that was committed when it heard a leader
-    /// first.
+    /// Returns whether this node, having applied the log up to the index `applied`, has everything that was committed when it
+    /// first heard a leader.
     pub fn has_caught_up(&self, applied: u64) -> bool {
         self.goal.get().is_some_and(|goal| applied >= *goal)
     }
 
-    /// For how long none was heard by `now`.
+    /// Returns how long no live leader has been heard, as of `now`.
     pub fn silent_for(&self, now: Instant) -> Silence {
         match *self.heard.lock().unwrap_or_else(PoisonError::into_inner) {
             _ if self.is_alone() => Silence::For(Duration::ZERO),
@@ -137,17 +137,17 @@ impl LastHeard {
     }
 }
 
-/// Whether this node leads without a lease: what its messages say of it.
+/// Whether this node leads without a lease, which its messages report to the followers.
 #[derive(Clone, Debug, Default)]
 pub struct Lease(Arc<AtomicBool>);
 
 impl Lease {
-    /// It leads, and no majority has answered for long enough that it may have been replaced.
+    /// Sets whether this node leads, but no majority has responded for so long that it may have been replaced.
     pub fn set_lost(&self, is_lost: bool) {
         self.0.store(is_lost, Ordering::Relaxed);
     }
 
-    /// What was set last.
+    /// Returns the value that was last set.
     pub fn is_lost(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }

@@ -1,58 +1,58 @@
-//! Whether a store works, and how its workers tell that their work succeeded.
+//! The health of a store, and the channel on which its workers report results.
 //!
-//! An error of the disk *stalls* a store: nothing is acknowledged, and whoever needs the disk waits until the store was opened again
-//! ([`super::reopen`]). Data that is damaged or lost *fails* it for good.
+//! A disk error *stalls* a store: nothing is acknowledged, and operations that need the disk wait until the store has been
+//! reopened ([`super::reopen`]). Damaged or lost data *fails* it permanently.
 
 use std::io;
 
 use tokio::sync::{oneshot, watch};
 
-/// Told when an operation is durable, or that it never will be known to be.
+/// Reports that an operation is durable, or that its durability will never be confirmed.
 pub type Done = oneshot::Sender<io::Result<()>>;
 
-/// How a store stands.
+/// The health of a store.
 #[derive(Clone, Debug, Default)]
 pub struct Health {
-    /// The error of the disk that it waits to pass.
+    /// The disk error that has stalled the store.
     pub stall: Option<String>,
-    /// Why it will never work again.
+    /// Why the store has failed permanently.
     pub failure: Option<String>,
     /// How often it has stalled.
     pub stalls: u64,
-    /// Nobody waits for the disk any more.
+    /// Set once operations should no longer wait for the disk.
     is_closing: bool,
 }
 
 impl Health {
-    /// Whether it is worth waiting for the store.
+    /// Returns whether the store is stalled and may still recover, so that it is worth waiting for.
     pub fn may_resume(&self) -> bool {
         self.stall.is_some() && self.failure.is_none() && !self.is_closing
     }
 }
 
-/// The health of a store, for all its parts.
+/// The health of a store, shared by all its parts.
 #[derive(Debug, Default)]
 pub struct StoreFault(watch::Sender<Health>);
 
 impl StoreFault {
-    /// Hears of each change.
+    /// Subscribes to changes of the health.
     pub fn subscribe(&self) -> watch::Receiver<Health> {
         self.0.subscribe()
     }
 
-    /// How it stands now. Keep it short.
+    /// Returns the current health. The reference holds a lock, so drop it soon.
     pub fn health(&self) -> watch::Ref<'_, Health> {
         self.0.borrow()
     }
 
-    /// An error while the store has stalled or failed.
+    /// Returns an error if the store is stalled or has failed.
     pub fn check(&self) -> io::Result<()> {
         let health = self.health();
         let fault = health.failure.as_ref().or(health.stall.as_ref());
         fault.map_or(Ok(()), |fault| Err(io::Error::other(fault.clone())))
     }
 
-    /// Keeps the first error, until the store resumes.
+    /// Records the first error, and keeps it until the store resumes.
     pub fn latch(&self, result: &io::Result<()>) {
         match result {
             Ok(()) => {}
@@ -63,7 +63,7 @@ impl StoreFault {
         }
     }
 
-    /// Stalls the store, unless it has, or has done so more often than `stalls`.
+    /// Stalls the store, unless it is already stalled or failed, or its count of stalls has moved past `stalls`.
     fn stall(&self, error: &io::Error, stalls: Option<u64>) {
         self.0.send_if_modified(|health| {
             let works = health.stall.is_none() && health.failure.is_none();
@@ -79,36 +79,36 @@ impl StoreFault {
         });
     }
 
-    /// The store was opened again, and has all that was acknowledged.
+    /// Ends the stall. The store has been reopened, and holds everything that was acknowledged.
     pub fn resume(&self) {
         tracing::info!("the disk works again, and log writes have resumed");
         self.0.send_modify(|health| health.stall = None);
     }
 
-    /// The store will never work again. The first reason stays.
+    /// Fails the store permanently. The first reason is kept.
     pub fn fail(&self, reason: String) {
         tracing::error!(reason, "nothing is acknowledged from here on");
         self.0.send_modify(|health| health.failure = health.failure.take().or(Some(reason)));
     }
 
-    /// Whoever waits for the disk gets an error, now and later.
+    /// Makes all current and future waits for the disk return an error.
     pub fn stop_waiting(&self) {
         self.0.send_modify(|health| health.is_closing = true);
     }
 
     /// Returns once the store works, or never will.
     pub async fn settled(&self) {
-        // The sender is this, so it has not gone.
+        // This cannot fail, because `self` owns the sender.
         drop(self.subscribe().wait_for(|health| !health.may_resume()).await);
     }
 
-    /// Makes attempts until one succeeds. An error of the disk stalls the store, and the next attempt follows when it has resumed.
+    /// Retries `attempt` until it succeeds. A disk error stalls the store, and the next attempt runs once it has resumed.
     pub async fn persevere<T, Attempt>(&self, attempt: impl Fn() -> Attempt) -> io::Result<T>
     where
         Attempt: Future<Output = io::Result<T>>,
     {
         loop {
-            // `None`: it may meet the files that have failed, and then its error says nothing new.
+            // If this is `None`, the attempt may use the files that have already failed, and its error is then nothing new.
             let stalls = self.stalls_if_working();
             let error = match attempt().await {
                 Ok(done) => return Ok(done),
@@ -134,7 +134,7 @@ impl StoreFault {
     }
 }
 
-/// What was read makes no sense. Waiting does not mend that.
+/// Returns whether an error means that the stored data is invalid, which waiting does not repair.
 fn is_damage(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::Unsupported)
 }

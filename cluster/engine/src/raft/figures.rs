@@ -1,4 +1,4 @@
-//! What a store counts, for Prometheus.
+//! The Prometheus metrics of a store.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
@@ -6,17 +6,17 @@ use prometheus::{Histogram, HistogramOpts};
 
 use crate::metrics::Page;
 
-/// Upper bounds in seconds: from a disk with a battery to one that hangs.
+/// Bucket bounds in seconds, from a disk with a battery-backed cache to one that hangs.
 const SYNC_BUCKETS: [f64; 11] = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1.0, 5.0];
 
-/// The figures of one store.
+/// The metrics of one store.
 #[derive(Debug)]
 pub struct StoreFigures {
     /// How long it took to make a record of the journal durable.
     pub syncs: Histogram,
-    /// Snapshots that were built here or came from a leader.
+    /// The number of snapshots that were built here or received from a leader.
     pub snapshots: AtomicU64,
-    /// The size of the current one.
+    /// The size of the current snapshot.
     pub snapshot_bytes: AtomicU64,
 }
 
@@ -34,7 +34,7 @@ impl Default for StoreFigures {
 }
 
 impl StoreFigures {
-    /// Writes the counters.
+    /// Adds the metrics to `page`.
     pub fn tell(&self, page: &mut Page) {
         page.add(&self.syncs);
         let help = "Snapshots that this node built, or took from a leader.";

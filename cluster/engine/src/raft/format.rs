@@ -1,8 +1,8 @@
-//! How Raft's values are encoded on the disk and between nodes: as postcard of records that are Jam's own.
+//! The encoding of Raft's values on disk and between nodes: Jam's own record types, serialized with postcard.
 //!
-//! Openraft is built without serde, so none of its types can reach a file or a wire but through a record here. A new openraft changes
-//! the conversions, and never the records. Postcard has no names or tags: the order of fields and of variants *is* the format.
-//! `tests/fixtures/raft-formats.txt` has the bytes of each record.
+//! Openraft is built without serde, so its types can reach a file or the network only through a record defined here. An upgrade
+//! of openraft changes the conversions, never the records. Postcard has no names or tags, so the order of fields and variants
+//! *is* the format. `tests/fixtures/raft-formats.txt` has the bytes of each record.
 
 mod messages;
 
@@ -16,32 +16,32 @@ use super::types::{Entry, LogId, PeerNode, Proposal, SnapshotMeta, StoredMembers
 
 /// A value that has an encoding.
 pub trait Format: Sized {
-    /// What is encoded in its place.
+    /// The record that is serialized for the value.
     type Record: Serialize + DeserializeOwned;
 
-    /// Its record.
+    /// Converts the value to its record.
     fn to_record(&self) -> Self::Record;
 
-    /// The value of a record. `None`: no such value can be.
+    /// Converts a record to its value. Returns `None` if the record is invalid.
     fn from_record(record: Self::Record) -> Option<Self>;
 }
 
-/// The encoding of a value.
+/// Encodes a value.
 pub fn to_bytes<T: Format>(value: &T) -> postcard::Result<Vec<u8>> {
     postcard::to_stdvec(&value.to_record())
 }
 
-/// The value of an encoding.
+/// Decodes a value.
 pub fn from_bytes<T: Format>(bytes: &[u8]) -> postcard::Result<T> {
     T::from_record(postcard::from_bytes(bytes)?).ok_or(postcard::Error::DeserializeBadEncoding)
 }
 
-/// For `#[serde(with = "format")]`.
+/// Serializes a value as its record, for `#[serde(with = "format")]`.
 pub fn serialize<T: Format, S: Serializer>(value: &T, out: S) -> Result<S::Ok, S::Error> {
     value.to_record().serialize(out)
 }
 
-/// For `#[serde(with = "format")]`.
+/// Deserializes a value from its record, for `#[serde(with = "format")]`.
 pub fn deserialize<'de, T: Format, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
     let value = T::from_record(T::Record::deserialize(from)?);
     value.ok_or_else(|| serde::de::Error::custom("an invalid Raft value"))
@@ -59,7 +59,7 @@ impl<T: Format> Format for Option<T> {
     }
 }
 
-/// A [`LogId`].
+/// The record of a [`LogId`].
 #[derive(Serialize, Deserialize)]
 pub struct LogIdRecord {
     term: u64,
@@ -78,11 +78,11 @@ impl Format for LogId {
     }
 }
 
-/// A [`Vote`].
+/// The record of a [`Vote`].
 #[derive(Serialize, Deserialize)]
 pub struct VoteRecord {
     term: u64,
-    /// Always there.
+    /// Always `Some`.
     candidate: Option<u64>,
     has_won: bool,
 }
@@ -100,7 +100,7 @@ impl Format for Vote {
     }
 }
 
-/// A membership.
+/// The record of a membership.
 #[derive(Serialize, Deserialize)]
 pub struct MembershipRecord {
     /// One set, or two during a change.
@@ -121,7 +121,7 @@ impl Format for Membership<u64, PeerNode> {
     }
 }
 
-/// An [`Entry`].
+/// The record of an [`Entry`].
 #[derive(Serialize, Deserialize)]
 pub struct EntryRecord {
     #[serde(with = "self")]
@@ -158,7 +158,7 @@ impl Format for Entry {
     }
 }
 
-/// A [`SnapshotMeta`].
+/// The record of a [`SnapshotMeta`].
 #[derive(Serialize, Deserialize)]
 pub struct SnapshotMetaRecord {
     #[serde(with = "self")]

@@ -1,4 +1,4 @@
-//! A running Raft, started from a store. What other nodes ask of it is in [`super::incoming`].
+//! A running Raft instance, started from a store. Requests from other nodes are handled in [`super::incoming`].
 
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
@@ -28,26 +28,26 @@ use super::types::{PeerNode, Types};
 use super::whereabouts::Whereabouts;
 use crate::disk::identity::Identity;
 
-/// Replication to a node that is not there is tried again after these pauses.
+/// The delays between retries of replication to an unreachable node.
 const BACKOFF: &str = "25ms 50ms 100ms ...400ms";
 
 /// Openraft's handle to our group.
 pub type Raft = openraft::Raft<Types, Machine>;
 
-/// Raft's numbers. A node stretches the election timeouts and the lease where round trips need more.
+/// Raft's timeouts and limits. A node stretches the election timeouts and the lease if round trips need more time.
 #[derive(Clone, Copy, Debug)]
 pub struct Timing {
-    /// How often a leader says that it is there.
+    /// The interval between a leader's heartbeats.
     pub heartbeat_ms: u64,
-    /// The least time without a leader after which a follower asks for votes.
+    /// The shortest election timeout: the time without a leader after which a follower requests votes.
     pub election_ms_min: u64,
-    /// The most. Also how long a leader's lease lasts.
+    /// The longest election timeout, which is also the length of a leader's lease.
     pub election_ms_max: u64,
     /// Log entries between two snapshots.
     pub snapshot_every: u64,
-    /// Log entries kept behind a snapshot, so that a node that was away for a moment needs none.
+    /// Log entries kept behind a snapshot, so that a node that was briefly away can catch up without one.
     pub keep_entries: u64,
-    /// How long the two files of a new journal are.
+    /// The size of each of the two files of a new journal.
     pub journal_bytes: usize,
 }
 
@@ -65,19 +65,18 @@ impl Default for Timing {
 }
 
 impl Timing {
-    /// How long nobody else can have been elected after a majority was heard.
+    /// Returns for how long after a majority was heard no other leader can have been elected.
     pub fn lease(&self) -> Duration {
         Duration::from_millis(self.election_ms_max)
     }
 
-    /// The longest time without a leader after which a follower asks for votes.
+    /// Returns the longest election timeout.
     pub fn election_max(&self) -> Duration {
         Duration::from_millis(self.election_ms_max)
     }
 
-    /// How long the answer to a heartbeat may take to count. Openraft gives it one of its own heartbeat
-    /// intervals, and looks at its clock five times in each: so that is as long as it may be, and
-    /// [`Handle::beat`] asks for the heartbeats.
+    /// Returns how long the response to a heartbeat may take. Openraft allows it one of its own heartbeat intervals, and checks
+    /// its clock five times in each. So that interval is set as long as possible, and [`Handle::beat`] triggers the heartbeats.
     fn answer_ms(&self) -> u64 {
         self.heartbeat_ms.max(self.election_ms_min * 7 / 8)
     }
@@ -92,16 +91,16 @@ impl Timing {
             install_snapshot_timeout: SNAPSHOT_TIMEOUT.as_millis() as u64,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_every),
             max_in_snapshot_log_to_keep: self.keep_entries,
-            // A node further behind than the log reaches gets a snapshot anyway.
+            // A node that lags behind the start of the log gets a snapshot anyway.
             replication_lag_threshold: self.snapshot_every.saturating_mul(2),
             quorum_loss_probe_interval: Some(self.election_ms_max * 2),
-            // The followers write an entry while the leader does.
+            // The followers write an entry in parallel with the leader.
             broadcast_submitted_on_append: Some(true),
             enable_pre_vote: Some(true),
-            // A restarted leader comes through an election: its clock and its rooms start from there.
+            // A restarted leader must win an election, because its clock and its rooms are initialized from there.
             enable_leader_restore: Some(false),
-            // A follower's journal that rotted at its end looks like one whose last write was torn, and the follower lacks
-            // entries then. To panic would cost the leader, whose successor sends them as well.
+            // Corruption at the end of a follower's journal looks like a torn write, and the follower then lacks entries. A panic
+            // would take down the leader, and its successor would send the same entries.
             allow_log_reversion: Some(true),
             backoff: BACKOFF.to_owned(),
             ..Config::default()
@@ -110,41 +109,41 @@ impl Timing {
     }
 }
 
-/// A running Raft.
+/// A running Raft instance.
 pub struct Handle<C: TypeConfig = Types> {
     /// Openraft's handle.
     pub raft: openraft::Raft<C, Machine<C>>,
-    /// What was applied.
+    /// The applied state.
     pub state: SharedState,
-    /// Where it is kept.
+    /// The store of the log and the snapshots.
     pub store: Store,
-    /// Who this node is.
+    /// This node's identity.
     pub own: Identity,
-    /// Raft's numbers.
+    /// Raft's timeouts and limits.
     pub timing: Timing,
     /// The feature levels of this build.
     pub levels: Levels,
     /// Channels to the other nodes.
     pub(super) links: RaftChannels,
-    /// When a live leader was heard last.
+    /// When a live leader was last heard.
     pub heard: Arc<LastHeard>,
     /// Whether this node leads without a lease.
     pub lease: Lease,
-    /// Which members were heard lately.
+    /// Which members were heard recently.
     pub reach: Arc<Reach>,
-    /// Why this node must not go on, once that is known.
+    /// Why this node must stop, once that is known.
     pub given_up: OnceLock<String>,
-    /// What new nodes must show, as long as this node leads.
+    /// What new nodes must prove before they vote, while this node leads.
     pub admissions: Admissions,
-    /// Snapshots that leaders send.
+    /// The receiver of snapshots that leaders send.
     pub snapshots: IncomingSnapshots,
-    /// Whom the leader hands over to.
+    /// The leadership transfer that the leader has announced.
     pub transfers: Transfers,
     /// Whether an operator has drained this process.
     pub drained: watch::Sender<bool>,
-    /// See [`super::stand_down`].
+    /// The last term in which this node stood down as the leader. See [`super::stand_down`].
     pub(super) stood_down_in: AtomicU64,
-    /// What was not passed to Raft.
+    /// The rate-limited log of messages that were not passed to Raft.
     pub refusals: Refusals,
     pub(crate) whereabouts: Whereabouts,
 }
@@ -155,9 +154,9 @@ pub(crate) type PacedHandle = Handle<PacedTypes>;
 /// The feature levels of a node.
 #[derive(Clone, Copy, Debug)]
 pub struct Levels {
-    /// The highest that its build knows. It stops at an entry above that.
+    /// The highest level that its build supports. The node stops at an entry that needs a higher one.
     pub known: FeatureLevel,
-    /// The highest that it lets the cluster rise to.
+    /// The highest level that it allows the cluster to rise to.
     pub allowed: FeatureLevel,
 }
 
@@ -168,7 +167,7 @@ impl Default for Levels {
 }
 
 impl Handle {
-    /// Starts Raft on a store. The rooms are as of the last known commit when this returns.
+    /// Starts Raft on a store. When this returns, the log is applied up to the last known commit.
     pub async fn start(
         own: Identity,
         store: Store,
@@ -185,7 +184,7 @@ impl Handle {
 }
 
 impl PacedHandle {
-    /// As [`Handle::start`].
+    /// Like [`Handle::start`], with timeouts that follow the measured round trips.
     pub(crate) async fn start_paced(
         own: Identity,
         store: Store,
@@ -256,7 +255,7 @@ impl<C: TypeConfig> Handle<C> {
         })
     }
 
-    /// Says every `heartbeat_ms` that this node leads, while it does and there are other members. Ends with Raft.
+    /// Triggers a heartbeat every `heartbeat_ms` while this node leads and there are other members. Returns when Raft stops.
     pub async fn beat(self: Arc<Self>) {
         let mut pause = tokio::time::interval(Duration::from_millis(self.timing.heartbeat_ms));
         pause.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -269,7 +268,7 @@ impl<C: TypeConfig> Handle<C> {
             if has_followers {
                 pause.tick().await;
                 let term = rare.borrow_watched().vote.leader_id.term;
-                // Without heartbeats the others elect, also if the transfer never reached them.
+                // Without heartbeats the other nodes start an election, even if the transfer request never reached them.
                 if !self.has_stood_down(term) && self.raft.trigger().heartbeat().await.is_err() {
                     return;
                 }
@@ -294,25 +293,25 @@ impl<C: TypeConfig> Handle<C> {
         !self.reach.has_majority(self.own.node.unwrap_or(0), &voters, timeout, now)
     }
 
-    /// What the membership says of a node. Nothing before the first entry.
+    /// Returns a node's record in the membership. There is none before the first entry.
     pub fn node(&self, id: u64) -> Option<PeerNode> {
         let metrics = self.raft.metrics();
         metrics.borrow_watched().membership_config.membership().get_node(&id).cloned()
     }
 
-    /// The members by the latest membership, which may not be committed.
+    /// Returns the members of the latest membership, which may not be committed.
     pub(crate) fn latest_members(&self) -> Vec<(u64, PeerNode)> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
         membership.nodes().map(|(id, node)| (*id, node.clone())).collect()
     }
 
-    /// Where the member `id` is called, which the membership has at `known`.
+    /// Returns the address at which to call the member `id`, whose address in the membership is `known`.
     pub(crate) fn peer_address(&self, id: u64, known: &str) -> String {
         let own = self.whereabouts.lock().own.clone().filter(|_| self.own.node == Some(id));
         own.unwrap_or_else(|| self.links.address_of(id, known))
     }
 
-    /// Whether a member holds a place.
+    /// Returns whether any member has the `--id` `place`.
     pub fn has_place(&self, place: u64) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();

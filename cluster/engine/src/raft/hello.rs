@@ -1,4 +1,4 @@
-//! What other members say of themselves.
+//! Queries other members with the `Hello` call.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,11 +13,11 @@ use super::link::Traffic;
 use super::status::Member;
 use super::type_config::TypeConfig;
 
-/// A member that could take over as the leader answers well within this.
+/// A member that could take over as the leader responds well within this time.
 const DRAINED_TIMEOUT: Duration = Duration::from_millis(200);
 
 impl<C: TypeConfig> Handle<C> {
-    /// Asks whoever is at an address.
+    /// Sends `Hello` to the node at `address`, whichever node that is.
     pub(super) async fn hello(&self, address: &str, ttl: Duration) -> Result<HelloReply, Status> {
         let incarnation = self.own.incarnation.0.to_vec().into();
         let hello = HelloRequest { place: self.own.place, incarnation, ..HelloRequest::default() };
@@ -26,7 +26,7 @@ impl<C: TypeConfig> Handle<C> {
         Ok(asked.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner())
     }
 
-    /// The ids of those of `members` that say that they are drained.
+    /// Returns the ids of those `members` that report that they are drained.
     pub async fn drained_among(&self, members: &[Member]) -> BTreeSet<u64> {
         let asking = members.iter().map(|member| async {
             let ttl = self.timeout_for(member.id, DRAINED_TIMEOUT);

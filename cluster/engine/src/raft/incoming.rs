@@ -1,7 +1,7 @@
-//! What other nodes ask of this one's Raft: each call is checked before Raft hears of it.
+//! Handles Raft requests from other nodes. Each one is validated before it is passed to Raft.
 //!
-//! A call has to be meant for this node's cluster, id and data folder, and to come from a node that may be a member. What it
-//! says of terms and log ids has to be possible. Raft sorts out the rest.
+//! A call must be addressed to this node's cluster, id and data folder, and must come from a node that may be a member. Its terms
+//! and log ids must be plausible. Raft handles the rest.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -24,12 +24,12 @@ use super::runtime::paced;
 use super::type_config::TypeConfig;
 use super::types::Snapshot;
 
-/// A sender that repeats what is refused fills no log.
+/// Keeps a sender that repeats a refused message from flooding the log.
 const REFUSAL_LOGGED_EVERY: Duration = Duration::from_secs(60);
-/// A transfer that the leader asked for counts for so many election timeouts.
+/// An announced leadership transfer is valid for this many election timeouts.
 const ELECTIONS_PER_TRANSFER: u32 = 4;
 
-/// Logs what was not passed to Raft, once a minute.
+/// Logs messages that were not passed to Raft, at most once a minute.
 #[derive(Debug, Default)]
 pub struct Refusals(Mutex<Option<Instant>>);
 
@@ -45,14 +45,14 @@ impl Refusals {
 }
 
 impl<C: TypeConfig> Handle<C> {
-    /// Who calls, if that node may call this one.
+    /// Returns the header that identifies the caller, if that node may call this one.
     pub fn caller(&self, metadata: &MetadataMap) -> Result<PeerHeader, Status> {
         let header = link::check(metadata, &self.own, |id| self.node(id))?;
         self.check_sender(&header)?;
         Ok(header)
     }
 
-    /// Checks what the membership and the log say of a caller now. They may change while a stream is open.
+    /// Checks a caller against the current membership and state, which may change while a stream is open.
     fn check_sender(&self, header: &PeerHeader) -> Result<(), Status> {
         let from = header.from;
         let place = place::of(header.from);
@@ -80,7 +80,7 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
-    /// Passes a message that was checked, or tells why not.
+    /// Checks the sender and the bounds of a message, and that the store is not stalled.
     fn check(
         &self,
         header: &PeerHeader,
@@ -105,7 +105,8 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
-    /// Notes that a leader was heard, unless it has no lease, or another one was elected since: then it does not lead any more.
+    /// Records that a leader was heard, unless it has no lease or another one has been elected since. In both
+    /// cases it no longer leads.
     fn note_leader(&self, request: &AppendEntriesRequest<C>, lacks_lease: bool) {
         let known = self.raft.server_metrics().borrow_watched().vote.leader_id.term;
         if request.vote.leader_id.term >= known && !lacks_lease {
@@ -114,7 +115,7 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
-    /// A candidate asks for a vote.
+    /// Handles a candidate's vote request.
     pub async fn vote(
         &self,
         from: &PeerHeader,
@@ -122,13 +123,13 @@ impl<C: TypeConfig> Handle<C> {
     ) -> Result<RaftMessage, Status> {
         let mut request: VoteRequest<C> = decode(request)?;
         self.check(from, |bounds| bounds.check_candidate(&request))?;
-        // Whoever was not asked by the leader gets a vote as anybody else does: once the lease has run out.
+        // A candidate that the leader did not name gets a vote like any other: only once the lease has expired.
         request.leadership_transfer = request.leadership_transfer
             && self.transfers.is_announced(&request.vote, self.election_max() / 2).await;
         encode(&self.raft.vote(request).await.map_err(stopped)?)
     }
 
-    /// A follower asks whether it would get a vote.
+    /// Handles a pre-vote request, in which a follower asks whether it would get a vote.
     pub async fn pre_vote(
         &self,
         from: &PeerHeader,
@@ -139,7 +140,7 @@ impl<C: TypeConfig> Handle<C> {
         encode(&self.raft.pre_vote(request).await.map_err(stopped)?)
     }
 
-    /// A leader's heartbeat.
+    /// Handles a leader's heartbeat.
     pub async fn append(
         &self,
         from: &PeerHeader,
@@ -152,7 +153,7 @@ impl<C: TypeConfig> Handle<C> {
         encode(&self.raft.append_entries(request).await.map_err(stopped)?)
     }
 
-    /// A leader's log entries, pipelined. A message that can't be read or is refused ends the stream, with the reason.
+    /// Handles a leader's pipelined log entries. An unreadable or refused message ends the stream with that error.
     pub fn stream_append(
         self: &Arc<Self>,
         from: PeerHeader,
@@ -185,7 +186,7 @@ impl<C: TypeConfig> Handle<C> {
         answers.chain(last.filter_map(future::ready))
     }
 
-    /// A leader's snapshot: its head, then its bytes.
+    /// Receives and installs a leader's snapshot, which arrives as a header followed by its bytes.
     pub async fn install_snapshot(
         &self,
         from: &PeerHeader,
@@ -208,13 +209,13 @@ impl<C: TypeConfig> Handle<C> {
         checking
             .map_err(|error| Status::internal(error.to_string()))?
             .map_err(Status::invalid_argument)?;
-        // It took its time: what it is measured by may have changed.
+        // The transfer took time, so the bounds may have changed.
         self.check(from, |bounds| bounds.snapshot(&head.vote, &head.meta))?;
         let snapshot = Snapshot { meta: head.meta, snapshot: body };
         encode(&self.raft.install_full_snapshot(head.vote, snapshot).await.map_err(stopped)?)
     }
 
-    /// The leader hands over, to this node or another.
+    /// Handles a request to transfer leadership, to this node or another.
     pub async fn transfer_leader(
         &self,
         from: &PeerHeader,
@@ -235,7 +236,7 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
-    /// This node leads, and hands over to the node `to`.
+    /// Records that this node, as the leader, is transferring leadership to the node `to`.
     pub fn announce_own_transfer(&self, to: u64) {
         let vote = self.raft.metrics().borrow_watched().vote;
         self.announce_transfer(&TransferLeaderRequest::new(vote, to, None));

@@ -1,7 +1,7 @@
-//! Snapshots that a leader sends. They go to a file as they come, and are read and checked before Raft hears of them.
+//! Receives snapshots from a leader. They are written to a file as they arrive, and validated before they are passed to Raft.
 //!
-//! Whoever can call this node may begin one and never end it. So there are few at one time, each is bounded in bytes and must
-//! keep advancing, and the disk keeps some room.
+//! Any caller may start a transfer and never finish it. So only a few run at a time, each is limited in size and must keep making
+//! progress, and some disk space is always left free.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -25,36 +25,36 @@ use crate::disk::space::{DiskRoom, Promise, RoomError};
 
 /// How long a sender waits without progress. After the last byte, this is the time to store and install the snapshot.
 pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
-/// Snapshots that may be on their way to a node at one time: the leader's, and one that was cut off and has not ended yet.
+/// The limit of concurrent transfers to a node: the leader's, and an interrupted one that has not ended yet.
 pub const AT_ONE_TIME_MAX: usize = 2;
-/// One that brings nothing for so long is given up.
+/// A transfer that delivers nothing for this long is aborted.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Bytes that stay free on the disk.
 const FREE_BYTES_MIN: u64 = 64 << 20;
 
-/// A part of a snapshot on its way.
+/// A part of a snapshot transfer.
 #[derive(Clone, Debug)]
 pub enum Part {
     /// An encoded [`SnapshotHead`](super::network::SnapshotHead).
     Head(Bytes),
-    /// Its next bytes.
+    /// The next bytes of the snapshot.
     Bytes(Bytes),
 }
 
-/// Receives snapshots. Clones share what is on its way.
+/// Receives snapshots. Clones share the transfers in progress.
 #[derive(Clone, Debug)]
 pub struct IncomingSnapshots {
-    /// The machine.
+    /// The environment that the node runs in.
     pub world: World,
     folder: Arc<Path>,
     free: Arc<Semaphore>,
     begun: Arc<AtomicU64>,
-    /// On the disk, for all that comes to this node.
+    /// The reservations of disk space for everything that this node receives.
     pub room: DiskRoom,
 }
 
 impl IncomingSnapshots {
-    /// Receives into `folder`, which is made or emptied: what a process left there is of no use. Blocks.
+    /// Creates or empties `folder`, and receives into it. Files that an earlier process left are of no use. Blocks.
     pub fn open(world: &World, folder: &Path) -> io::Result<Self> {
         world.disk.make_folder(folder)?;
         for (name, meta) in world.disk.list(folder)? {
@@ -71,10 +71,10 @@ impl IncomingSnapshots {
         })
     }
 
-    /// Begins to receive one.
+    /// Starts to receive a snapshot.
     ///
     /// # Errors
-    /// `resource_exhausted` if too many are on their way.
+    /// Returns `resource_exhausted` if too many transfers are in progress.
     pub fn begin(&self) -> Result<Incoming, Status> {
         let permit = self.free.clone().try_acquire_owned().map_err(|_| {
             Status::resource_exhausted(format!(
@@ -87,7 +87,7 @@ impl IncomingSnapshots {
     }
 }
 
-/// One on its way. It counts, and its file is there, until this is dropped.
+/// A transfer in progress. Dropping it frees its slot and deletes its file.
 #[derive(Debug)]
 pub struct Incoming {
     snapshots: IncomingSnapshots,
@@ -96,7 +96,7 @@ pub struct Incoming {
 }
 
 impl Incoming {
-    /// The next part, if it comes in time.
+    /// Returns the next part, or an error if none arrives in time.
     pub async fn next(
         &self,
         parts: &mut (impl Stream<Item = Result<Part, Status>> + Unpin),
@@ -105,7 +105,7 @@ impl Incoming {
         timeout(IDLE_TIMEOUT, parts.next()).await.map_err(late)?.transpose()
     }
 
-    /// Takes the `announced` bytes, and returns them once all are here.
+    /// Receives the `announced` number of bytes, and returns them once all have arrived.
     pub async fn receive(
         &self,
         announced: u64,
@@ -162,7 +162,7 @@ impl Incoming {
 
 impl Drop for Incoming {
     fn drop(&mut self) {
-        // Most were never made, or the disk has failed: the folder is emptied at the next start.
+        // This mostly fails because the file was never created, or the disk has failed. The next start empties the folder.
         drop(self.snapshots.world.disk.remove(&self.path));
     }
 }
@@ -171,10 +171,10 @@ fn failed(error: io::Error) -> Status {
     Status::internal(format!("the snapshot could not be stored: {error}"))
 }
 
-/// Whether a snapshot is one that this build can go on from. Takes its time.
+/// Checks that this build can load a snapshot. This is slow, since it decodes the whole state.
 ///
 /// # Errors
-/// Why not, in a sentence.
+/// Returns a sentence that says why it cannot.
 pub fn check_content(bytes: Bytes) -> Result<(), String> {
     let wire = ShardSnapshot::decode(bytes)
         .map_err(|error| format!("the snapshot can't be read: {error}"))?;

@@ -1,18 +1,17 @@
-//! The journal: where a write becomes durable.
+//! The journal, a write-ahead log in which writes become durable.
 //!
-//! Two files, preallocated, used in turn. A *generation* fills one of them with records; each
-//! record is one write and one `fdatasync`, so it is on the disk whole before the next one begins.
-//! While a generation fills its file, the one before is brought into sled at leisure; only then is
-//! its file used again. What a crash leaves is read back in order and brought into sled.
+//! It has two preallocated files, which are used in turn. A *generation* fills one of them with records. Each record is one write
+//! and one `fdatasync`, so it is completely on disk before the next one begins. While a generation fills its file, the previous
+//! one is copied into sled in the background, and only then is its file reused. After a crash, the records are read back in order
+//! and replayed into sled.
 //!
-//! A torn write can only be the last thing in a generation: it is dropped, nobody was told of it. A
-//! record that can't be read but has a readable one behind it was whole once: the disk has lost
-//! what this node acknowledged, and the node must not start. So that this is true of the last
-//! record too, the writer puts an empty one behind it as soon as it has time.
+//! A torn write can only be the last record of a generation. It is dropped, since it was never acknowledged. An unreadable record
+//! that is followed by a readable one was once complete: the disk has lost data that this node acknowledged, and the node must
+//! not start. To extend this check to the last record, the writer *seals* it with an empty record as soon as it is idle.
 //!
-//! A generation that has a successor ends with a *closing* record: it is written once the record that opens the successor
-//! is durable, and before the successor holds anything that was acknowledged. So a successor whose opening record can't
-//! be read is told from one that never began. Older folders have no closing records, and older builds pass over them.
+//! A generation that has a successor ends with a *closing* record. It is written after the successor's opening record is durable,
+//! and before the successor holds anything that was acknowledged. This distinguishes a successor whose opening record is
+//! unreadable from one that never began. Older folders have no closing records, and older builds ignore them.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -24,17 +23,17 @@ use serde::{Deserialize, Serialize};
 use super::types::{LogId, Vote};
 use super::{format, layout};
 
-/// A generation ends with the first record beyond it. Both files are this long from the start, so
-/// that a sync writes data only, and no metadata of the file system.
+/// The size of a journal file. A generation ends with the first record that reaches it. Both files are preallocated to this size,
+/// so that a sync writes only data and no file system metadata.
 pub const FILE_BYTES: usize = 4 << 20;
-/// Where records begin. A search behind damage looks at these places only.
+/// The alignment of records. The search for records after a damaged one looks only at these offsets.
 const ALIGN: usize = 64;
 const MAGIC: [u8; 4] = *b"jamj";
-/// Magic, checksum of all that follows, length of the body, number in the generation, generation.
+/// The size of a record's header: magic, checksum of all that follows, body length, number in the generation, and generation.
 const HEAD_BYTES: usize = 28;
 const BUFFER_BYTES_KEPT: usize = 256 << 10;
 
-/// One change to the store. They are done in order.
+/// One change to the store. Steps are applied in order.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub enum Step<'a> {
     /// Adds an entry at the end.
@@ -46,11 +45,11 @@ pub enum Step<'a> {
         #[serde(borrow)]
         entry: &'a [u8],
     },
-    /// Keeps a vote.
+    /// Stores a vote.
     Vote(#[serde(with = "format")] Vote),
     /// Removes the entries from `from` to the end.
     Truncate {
-        /// The first one to go.
+        /// The index of the first entry to remove.
         from: u64,
         /// The last log id afterwards.
         #[serde(with = "format")]
@@ -66,28 +65,28 @@ pub enum JournalError {
     /// Reading failed.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// Something is gone that was durable.
+    /// Data that was durable is missing.
     #[error("{0}")]
     Damaged(String),
 }
 
-/// What the generations that sled may lack hold.
+/// The contents of the generations that sled may lack.
 #[derive(Debug)]
 pub struct Found {
     /// The newest generation.
     pub generation: u64,
-    /// Its records.
+    /// The number of records in that generation.
     pub records: u64,
     bodies: Vec<Vec<u8>>,
 }
 
 impl Found {
-    /// Does every step, in order.
+    /// Calls `each` for every step, in order.
     pub fn replay(&self, mut each: impl FnMut(Step<'_>) -> io::Result<()>) -> io::Result<()> {
         for body in &self.bodies {
             let mut rest = body.as_slice();
             while !rest.is_empty() {
-                // The checksum was right, so another version wrote it.
+                // The checksum was correct, so a step that can't be decoded was written by another version.
                 let (step, behind) = postcard::take_from_bytes(rest)
                     .map_err(|_| layout::newer("a record of the journal"))?;
                 each(step)?;
@@ -98,7 +97,7 @@ impl Found {
     }
 }
 
-/// Reads what the generations after `done` hold: sled has those up to `done`.
+/// Reads the generations after `done`. sled already holds those up to `done`.
 pub fn read(disk: &dyn Disk, folder: &Path, done: u64) -> Result<Found, JournalError> {
     let generation = done.checked_add(1);
     let successor = done.checked_add(2);
@@ -132,20 +131,20 @@ pub fn read(disk: &dyn Disk, folder: &Path, done: u64) -> Result<Found, JournalE
 #[derive(Debug)]
 pub struct Journal {
     files: [Arc<dyn File>; 2],
-    /// How long they are made. A last record may have made one longer since.
+    /// The preallocated size of the files. A generation's last record may have extended one since.
     file_bytes: usize,
     generation: u64,
-    /// Records in this generation, but for the one that opens it.
+    /// The number of records in this generation, excluding the opening record.
     records: u64,
     at: usize,
-    /// The next record: room for its head, and the steps so far.
+    /// The buffer of the next record: space for its header, and the steps so far.
     record: Vec<u8>,
-    /// Nothing stands behind the last record yet.
+    /// Whether the last record is not yet followed by an empty one.
     unsealed: bool,
 }
 
 impl Journal {
-    /// Makes the files of a new store, in their first generation. The caller syncs the folder.
+    /// Creates the files of a new store and begins the first generation. The caller must sync the folder.
     pub fn create(disk: &dyn Disk, folder: &Path, file_bytes: usize) -> io::Result<Self> {
         for slot in 0..2 {
             let file = disk.open(&path(folder, slot), Open::Anew)?;
@@ -155,8 +154,8 @@ impl Journal {
         Self::go_on(disk, folder, 0, 0, file_bytes)
     }
 
-    /// Opens the files behind a generation of so many records, and begins the next one. What the
-    /// other file held must be in sled.
+    /// Opens the files and begins the generation after `generation`, which has `records` records. The contents of the other file
+    /// must already be in sled.
     pub fn go_on(
         disk: &dyn Disk,
         folder: &Path,
@@ -173,7 +172,7 @@ impl Journal {
         Ok(journal)
     }
 
-    /// The one that is being written.
+    /// Returns the generation that is being written.
     pub fn generation(&self) -> u64 {
         self.generation
     }
@@ -183,7 +182,7 @@ impl Journal {
         self.at >= self.file_bytes
     }
 
-    /// Goes on in the other file. What that one held must be in sled.
+    /// Begins the next generation in the other file, whose contents must already be in sled.
     pub fn next_generation(&mut self) -> io::Result<()> {
         debug_assert_eq!(self.record.len(), HEAD_BYTES, "no step is lost");
         let finished = self.generation;
@@ -195,11 +194,12 @@ impl Journal {
         self.write(0)?;
         self.records = 0;
         self.unsealed = false;
-        // One that another process wrote needs none: the vote file says that it is done before this one holds anything.
+        // A generation that another process wrote needs no closing record, because the vote file marks it as done before the new
+        // one holds anything.
         if end > 0 { self.close(finished, end) } else { Ok(()) }
     }
 
-    /// Says behind the end of the `finished` generation that its successor has begun.
+    /// Writes the closing record at the end of the `finished` generation, which shows that its successor has begun.
     fn close(&mut self, finished: u64, end: usize) -> io::Result<()> {
         let generation = self.generation;
         let at = self.at;
@@ -242,7 +242,7 @@ impl Journal {
         self.unsealed
     }
 
-    /// Puts an empty record behind the last one.
+    /// Appends an empty record after the last one.
     pub fn seal(&mut self) -> io::Result<()> {
         self.records += 1;
         self.write(self.records)?;
@@ -272,7 +272,7 @@ impl Journal {
     fn written(&mut self) -> io::Result<()> {
         self.at += self.record.len().next_multiple_of(ALIGN);
         self.record.truncate(HEAD_BYTES);
-        // One very large record must not cost its memory for ever.
+        // One very large record must not hold on to its memory forever.
         self.record.shrink_to(BUFFER_BYTES_KEPT);
         Ok(())
     }
@@ -286,16 +286,16 @@ fn path(folder: &Path, slot: usize) -> PathBuf {
     folder.join(format!("journal.{slot}"))
 }
 
-/// A generation as it was read.
+/// A generation that was read from disk.
 struct Generation {
     records_before: u64,
     bodies: Vec<Vec<u8>>,
-    /// Its successor has begun.
+    /// Whether it has a closing record, so that its successor has begun.
     closed: bool,
 }
 
 impl Generation {
-    /// `None` if its file holds another one.
+    /// Reads a generation. Returns `None` if its file is missing or holds another generation.
     fn read(disk: &dyn Disk, folder: &Path, generation: u64) -> Result<Option<Self>, JournalError> {
         let bytes = match disk.read(&path(folder, slot(generation))) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -325,7 +325,7 @@ impl Generation {
                 None => break,
             }
         }
-        // The closing record is the only one that may stand there, and nothing may be missing in front of it.
+        // Only the closing record may follow, and no record may be missing before it.
         found.closed = record(&bytes, at, generation).is_some_and(|record| record.number == 0);
         let counted = found.bodies.len() as u64;
         let missing = |record: Record<'_>| record.number == 0 || record.number > counted;
@@ -339,7 +339,7 @@ impl Generation {
     }
 }
 
-/// The first whole record of this generation at `from` or behind.
+/// Returns the first intact record of this generation at or after the offset `from`.
 fn next_record(bytes: &[u8], from: usize, generation: u64) -> Option<Record<'_>> {
     (from..bytes.len()).step_by(ALIGN).find_map(|at| record(bytes, at, generation))
 }
@@ -349,7 +349,7 @@ struct Record<'a> {
     body: &'a [u8],
 }
 
-/// The record at `at`, if there is a whole one of this generation.
+/// Returns the record at the offset `at`, if it is intact and belongs to this generation.
 fn record(bytes: &[u8], at: usize, generation: u64) -> Option<Record<'_>> {
     let bytes = bytes.get(at..)?;
     let head = bytes.first_chunk::<HEAD_BYTES>()?;

@@ -1,4 +1,4 @@
-//! Where things lie in sled: one tree, so that one batch changes any of them at once.
+//! The layout of keys in sled. There is one tree, so that one batch can change any keys atomically.
 //!
 //! | key | value |
 //! | --- | --- |
@@ -6,9 +6,9 @@
 //! | `m` name | vote, last purged log id, last known commit, current snapshot |
 //! | `s` generation chunk | a chunk of a snapshot |
 //!
-//! sled writes whole leaves, and one larger than a quarter of its 512 KiB segments goes to a file
-//! under `blobs/` that is never synced. A leaf holds up to 16 values, and some more until it is
-//! split, so every value stays below [`VALUE_BYTES_MAX`] and longer ones are cut.
+//! sled writes whole leaves, and a leaf larger than a quarter of its 512 KiB segments goes to a file under `blobs/` that is never
+//! synced. A leaf holds up to 16 values, and some more until it is split. So no value exceeds [`VALUE_BYTES_MAX`], and longer
+//! ones are split into parts.
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -16,27 +16,27 @@ use std::ops::RangeInclusive;
 use super::format;
 use super::types::Entry;
 
-/// 20 of these and their keys stay under sled's 128 KiB.
+/// The size limit of a value. 20 such values and their keys stay under sled's 128 KiB.
 pub const VALUE_BYTES_MAX: usize = 6 << 10;
 
-/// The last vote.
+/// The key of the last vote.
 pub const VOTE: &[u8] = b"mvote";
-/// The last purged log id.
+/// The key of the last purged log id.
 pub const PURGED: &[u8] = b"mpurged";
-/// The last log id known to be committed. It may lag, and is never relied on for safety.
+/// The key of the last log id known to be committed. It may lag, and is never relied on for safety.
 pub const COMMITTED: &[u8] = b"mcommitted";
-/// Which snapshot is current.
+/// The key of the pointer to the current snapshot.
 pub const SNAPSHOT: &[u8] = b"msnapshot";
 
 const LOG: u8 = b'l';
 const CHUNK: u8 = b's';
 
-/// Every key.
+/// Returns the range of all keys.
 pub fn all_keys() -> RangeInclusive<Vec<u8>> {
     Vec::new()..=vec![u8::MAX]
 }
 
-/// Key of a part of a log entry.
+/// Returns the key of a part of a log entry.
 pub fn entry_key(index: u64, part: u16) -> Vec<u8> {
     let mut key = vec![LOG];
     key.extend(index.to_be_bytes());
@@ -44,12 +44,12 @@ pub fn entry_key(index: u64, part: u16) -> Vec<u8> {
     key
 }
 
-/// Keys of all the parts of the entries in `range`.
+/// Returns the keys of all parts of the entries in `range`.
 pub fn entry_keys(range: RangeInclusive<u64>) -> RangeInclusive<Vec<u8>> {
     entry_key(*range.start(), 0)..=entry_key(*range.end(), u16::MAX)
 }
 
-/// Index and part of an entry's key.
+/// Returns the index and the part number in an entry's key.
 pub fn parse_entry_key(key: &[u8]) -> io::Result<(u64, u16)> {
     let parts = key.strip_prefix(&[LOG]).and_then(|rest| rest.split_first_chunk::<8>());
     match parts.map(|(index, part)| (index, <[u8; 2]>::try_from(part))) {
@@ -58,7 +58,7 @@ pub fn parse_entry_key(key: &[u8]) -> io::Result<(u64, u16)> {
     }
 }
 
-/// Key of a chunk of a snapshot.
+/// Returns the key of a chunk of a snapshot.
 pub fn chunk_key(generation: u64, chunk: u32) -> Vec<u8> {
     let mut key = vec![CHUNK];
     key.extend(generation.to_be_bytes());
@@ -66,18 +66,18 @@ pub fn chunk_key(generation: u64, chunk: u32) -> Vec<u8> {
     key
 }
 
-/// Keys of all chunks of all generations.
+/// Returns the keys of all chunks of all generations.
 pub fn all_chunk_keys() -> RangeInclusive<Vec<u8>> {
     chunk_key(0, 0)..=chunk_key(u64::MAX, u32::MAX)
 }
 
-/// The generation in a chunk's key.
+/// Returns the generation in a chunk's key.
 pub fn chunk_generation(key: &[u8]) -> io::Result<u64> {
     let generation = key.strip_prefix(&[CHUNK]).and_then(|rest| rest.first_chunk::<8>());
     generation.map(|bytes| u64::from_be_bytes(*bytes)).ok_or_else(|| damaged("a snapshot key"))
 }
 
-/// An entry's encoding; cut into parts of [`VALUE_BYTES_MAX`] it lies in sled.
+/// Encodes an entry. sled stores the encoding in parts of [`VALUE_BYTES_MAX`].
 pub fn encode_entry(entry: &Entry) -> io::Result<Vec<u8>> {
     let bytes = format::to_bytes(entry).map_err(io::Error::other)?;
     if bytes.len() > usize::from(u16::MAX) * VALUE_BYTES_MAX {
@@ -87,17 +87,17 @@ pub fn encode_entry(entry: &Entry) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// An entry from its parts, joined. A missing part shows as an error.
+/// Decodes an entry from its concatenated parts. A missing part causes an error.
 pub fn decode_entry(joined: &[u8]) -> io::Result<Entry> {
     format::from_bytes(joined).map_err(|_| damaged("a log entry"))
 }
 
-/// An error about what has the right checksum and can't be read: a newer build wrote it.
+/// Returns the error for data that has a correct checksum but can't be decoded, which means that a newer build wrote it.
 pub fn newer(what: &str) -> io::Error {
     io::Error::new(io::ErrorKind::Unsupported, format!("{what} has a format that is not known"))
 }
 
-/// An error that says what could not be read.
+/// Returns the error for damaged data.
 pub fn damaged(what: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("{what} on disk is damaged"))
 }

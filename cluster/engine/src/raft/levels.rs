@@ -13,22 +13,22 @@ use super::handle::Handle;
 use super::type_config::TypeConfig;
 use super::types::PeerNode;
 
-/// For one member's answer.
+/// The timeout of one member's response.
 const ASK_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// What a member says of the feature levels.
+/// The feature level that a member reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemberLevel {
     /// The `--id` of its jamd.
     pub place: u64,
-    /// The highest that it lets the cluster rise to; `None`: it does not answer.
+    /// The highest level that it allows the cluster to rise to, or `None` if it does not respond.
     pub allowed: Option<FeatureLevel>,
 }
 
 /// Why the level can't rise.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Held {
-    /// It is as high as this build knows, or as the operator lets it be.
+    /// The level is already the highest that this build supports or the operator allows.
     #[error("the cluster is at feature level {0} already, the highest that its nodes allow")]
     AtTop(FeatureLevel),
     /// A member runs an older build, or was started with `--level-max`.
@@ -38,7 +38,7 @@ pub enum Held {
     Below {
         /// The `--id` of the node that holds the level down.
         place: u64,
-        /// What it allows.
+        /// The highest level that it allows.
         allowed: FeatureLevel,
     },
     /// Members that don't answer may run an older build.
@@ -57,7 +57,7 @@ fn silent_nodes(places: &[u64]) -> String {
     }
 }
 
-/// The level to rise to. A member that does not answer counts as old, unless the operator forces the rise.
+/// Decides which level to rise to. A member that does not respond counts as old, unless the operator forces the rise.
 pub fn decide(
     in_force: FeatureLevel,
     members: &[MemberLevel],
@@ -81,7 +81,8 @@ pub fn decide(
 }
 
 impl<C: TypeConfig> Handle<C> {
-    /// What each member says of the feature levels, this node included. Edges have no say, nor have personal machines that are away.
+    /// Asks each member, this node included, which feature level it allows. Edges do not count, nor do personal
+    /// machines that are away.
     pub async fn member_levels(&self) -> Vec<MemberLevel> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
         let counted = membership.nodes().filter(|(id, _)| !jam_proto::place::is_edge(**id));
@@ -101,7 +102,8 @@ impl<C: TypeConfig> Handle<C> {
         join_all(asking).await.into_iter().flatten().collect()
     }
 
-    /// A node that answers from another data folder is not the member: it says nothing of it.
+    /// Asks a member for its level. A node that responds from another data folder is not that member, so its
+    /// response is rejected.
     async fn ask_level(&self, node: &PeerNode) -> Result<FeatureLevel, Status> {
         let answer = self.hello(&node.addresses.peers, ASK_TIMEOUT).await?;
         match answer.incarnation[..] == node.incarnation[..] {

@@ -1,4 +1,4 @@
-//! Channels to the other nodes, and what every call on them carries.
+//! Channels to the other nodes, and the metadata that every call on them carries.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -20,20 +20,20 @@ use crate::disk::identity::{Id, Identity};
 use crate::net::credential::{CERTIFIED_PLACE_KEY, Credential};
 use crate::net::peers;
 
-/// Who calls whom.
+/// The metadata key of the header that identifies a call's sender and recipient.
 pub const HEADER_KEY: &str = "jam-peer-bin";
 
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(500, 750);
 /// On a slow link, a ping waits for seconds behind the bytes of a large snapshot.
 const LARGE_KEEP_ALIVE: KeepAlive = KeepAlive::millis(2000, 60_000);
 const LARGE_SNAPSHOT_BYTES: usize = 256 << 10;
-/// More than the largest message of log entries: one entry beyond the budget of a read.
+/// Exceeds the largest message of log entries, which is one entry over the budget of a read.
 pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
 
-/// What must not wait for each other has its own connection.
+/// A class of traffic. Each has its own connection, so that none waits for another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Traffic {
-    /// Heartbeats, votes, and all that is small.
+    /// Heartbeats, votes, and other small messages.
     Quick,
     /// Log entries.
     Log,
@@ -41,21 +41,21 @@ pub enum Traffic {
     Bulk,
 }
 
-/// Channels by address. A channel connects when it is first used, and again whenever it must.
+/// Channels by address. A channel connects when it is first used, and reconnects as needed.
 #[derive(Clone, Debug)]
 pub struct RaftChannels {
     credential: Credential,
     channels: Arc<ChannelPool<Traffic>>,
     large_snapshots: Arc<ChannelPool>,
-    /// Where members are reached, by the latest membership: Raft keeps its ways to nodes when their addresses change.
+    /// The members' addresses in the latest membership. Raft keeps its clients when a node's address changes.
     members: Arc<Mutex<BTreeMap<u64, String>>>,
-    /// Members that answer elsewhere: the address in the membership, and the one to call instead of it.
+    /// Members that respond at another address: the address in the membership, and the one to call instead.
     elsewhere: Arc<Mutex<BTreeMap<u64, (String, String)>>>,
     pace: Arc<Pace>,
 }
 
 impl RaftChannels {
-    /// With what each call carries.
+    /// Creates channels whose calls carry `credential`.
     pub fn new(world: &World, credential: Credential) -> Self {
         Self {
             credential,
@@ -71,7 +71,7 @@ impl RaftChannels {
         &self.pace
     }
 
-    /// A client for the node at `address`.
+    /// Returns a client for the node at `address`.
     pub fn client(&self, address: &str, lane: Traffic) -> Result<PeerClient<Channel>, Status> {
         let client = PeerClient::new(self.channels.to(&peers::parse(address)?, lane));
         Ok(client
@@ -84,7 +84,7 @@ impl RaftChannels {
         peers::parse(address).iter().for_each(|address| self.channels.forget(address, lane));
     }
 
-    /// Notes where members are reached.
+    /// Updates the members' addresses.
     pub fn know(&self, members: BTreeMap<u64, String>) {
         // A member may return to an earlier address.
         let mut elsewhere = self.elsewhere.lock().unwrap_or_else(PoisonError::into_inner);
@@ -93,14 +93,14 @@ impl RaftChannels {
         *self.members.lock().unwrap_or_else(PoisonError::into_inner) = members;
     }
 
-    /// Calls a member at `address` for as long as the membership has it at `known`. False: so it was already.
+    /// Calls a member at `address` for as long as its address in the membership is `known`. Returns false if that was already so.
     pub fn call_instead(&self, node: u64, known: &str, address: &str) -> bool {
         let mut elsewhere = self.elsewhere.lock().unwrap_or_else(PoisonError::into_inner);
         let instead = (known.to_owned(), address.to_owned());
         elsewhere.insert(node, instead.clone()).is_none_or(|before| before != instead)
     }
 
-    /// Where a member is called; `first` is where it was when there was no membership yet.
+    /// Returns the address at which to call a member. `first` is the fallback while no known membership lists it.
     pub(super) fn address_of(&self, node: u64, first: &str) -> String {
         let members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
         let known = members.get(&node).map_or(first, String::as_str);
@@ -109,7 +109,7 @@ impl RaftChannels {
         instead.map_or(known, |(_, address)| address).to_owned()
     }
 
-    /// A request without a header: before there is a membership.
+    /// Creates a request without the peer header, for use before there is a membership.
     pub fn request<T>(&self, message: T, ttl: Duration) -> Request<T> {
         let mut request = Request::new(message);
         request.set_timeout(ttl);
@@ -117,35 +117,35 @@ impl RaftChannels {
         request
     }
 
-    /// Logs now and then that the node at `address` refuses what calls carry, if that is what it said.
+    /// Logs, at a limited rate, that the node at `address` refuses this node's credential, if `status` says so.
     pub fn log_refusal(&self, address: &str, status: &Status) {
         self.credential.log_refusal(address, status);
     }
 }
 
-/// One member's way to another.
+/// The link from one member to another.
 #[derive(Clone, Debug)]
 pub struct Link {
     links: RaftChannels,
     header: MetadataValue<Binary>,
     target: u64,
-    /// As it was when this was made.
+    /// The target's address when the link was created.
     address: String,
 }
 
 impl Link {
-    /// From the member `own` to the member `target`.
+    /// Creates a link from the member `own` to the member `target`.
     pub fn new(links: RaftChannels, own: &Identity, target: u64, node: &PeerNode) -> Self {
         let address = node.addresses.peers.clone();
         Self { links, header: header(own, target, node), target, address }
     }
 
-    /// A client.
+    /// Returns a client for a class of traffic.
     pub fn client(&self, lane: Traffic) -> Result<PeerClient<Channel>, Status> {
         self.links.client(&self.address(), lane)
     }
 
-    /// A client for one snapshot of this size.
+    /// Returns a client for sending one snapshot of this size.
     pub(super) fn snapshot_client(&self, bytes: usize) -> Result<PeerClient<Channel>, Status> {
         if bytes < LARGE_SNAPSHOT_BYTES {
             return self.client(Traffic::Bulk);
@@ -166,7 +166,7 @@ impl Link {
         self.links.log_refusal(&self.address(), status);
     }
 
-    /// A request with the header. A `ttl` of `None` is for streams, which watch their own progress.
+    /// Creates a request with the peer header. Streams pass no `ttl`, since they monitor their own progress.
     pub fn request<T>(&self, message: T, ttl: Option<Duration>) -> Request<T> {
         let mut request = Request::new(message);
         if let Some(ttl) = ttl {
@@ -178,7 +178,7 @@ impl Link {
     }
 }
 
-/// What a call from the member `own` to the member `target` says of them.
+/// Returns the header that identifies a call from the member `own` to the member `target`.
 pub fn header(own: &Identity, target: u64, node: &PeerNode) -> MetadataValue<Binary> {
     let header = PeerHeader {
         cluster: own.cluster.map_or_else(Default::default, |id| id.0.to_vec().into()),
@@ -190,8 +190,8 @@ pub fn header(own: &Identity, target: u64, node: &PeerNode) -> MetadataValue<Bin
     MetadataValue::from_bytes(&header.encode_to_vec())
 }
 
-/// Checks that a call is meant for the node `own`, and comes from one that it may come from.
-/// `known` tells what the membership says of a node.
+/// Checks that a call is addressed to the node `own`, and comes from a node that may call it. `known` looks a node up
+/// in the membership.
 pub fn check(
     metadata: &MetadataMap,
     own: &Identity,
@@ -222,8 +222,8 @@ pub fn check(
             place::of(header.to)
         ));
     }
-    // A node that this one's membership does not know may be a newer member: Raft sorts it out.
-    // A known one with another folder has lost its disk, and with it what it promised.
+    // A sender that is not in this node's membership may be a newer member, which Raft handles. A known sender with another
+    // folder has lost its disk, and with it its votes and acknowledged entries.
     let Some(sender) = known(header.from) else { return Ok(header) };
     if sender.incarnation[..] != header.from_incarnation[..] {
         return refuse(format!(

@@ -1,8 +1,7 @@
 //! The Raft log as openraft sees it: recent entries in memory, all of them in sled.
 //!
-//! An entry can be read as soon as it was handed to the writer. The tail in memory is what
-//! replication and the state machine nearly always read; only a node far behind, and a restart,
-//! read from sled.
+//! An entry can be read as soon as it has been handed to the writer. Replication and the state machine nearly always read the
+//! tail in memory. sled is read only for a node that is far behind, and after a restart.
 
 use std::fmt::Debug;
 use std::io;
@@ -25,7 +24,7 @@ use super::writer::Op;
 /// Size of one message of log entries, roughly. One entry may exceed it alone.
 const READ_BYTES_MAX: usize = 1 << 20;
 
-/// Openraft's way to the log. Clones share it.
+/// The log storage that openraft uses. Clones share it.
 #[derive(Clone)]
 pub struct Log<C = Types> {
     shared: Arc<Shared>,
@@ -33,12 +32,12 @@ pub struct Log<C = Types> {
 }
 
 impl Log {
-    /// The log of an open store.
+    /// Returns the log of an open store.
     pub fn new(shared: Arc<Shared>) -> Self {
         Self { shared, config: PhantomData }
     }
 
-    /// The same log for another runtime.
+    /// Converts the log to another runtime's type configuration.
     pub(super) fn retyped<C>(self) -> Log<C> {
         Log { shared: self.shared, config: PhantomData }
     }
@@ -169,11 +168,10 @@ impl<C: TypeConfig> RaftLogReader<C> for Log<C> {
 }
 
 impl<C: TypeConfig> Log<C> {
-    /// What the log holds of `first..=last`, without a hole; from the disk, it stops once `budget`
-    /// bytes are read.
+    /// Reads the entries of `first..=last` that the log holds, without gaps. A read from disk stops after `budget` bytes.
     ///
-    /// The newest entries may be in memory only: they are on their way to the disk. So what the
-    /// tail has is taken from there, and only what lies before it from the disk.
+    /// The newest entries may not have reached the disk yet. So entries in the tail are taken from memory, and only
+    /// earlier ones from disk.
     async fn read(&self, first: u64, last: u64, budget: usize) -> io::Result<Vec<Entry>> {
         self.shared.files.fault.persevere(|| self.read_once(first, last, budget)).await
     }
@@ -201,8 +199,8 @@ impl<C: TypeConfig> Log<C> {
         let shared = self.shared.clone();
         let read = move || shared.read_entries(first, disk_last, budget);
         let (mut entries, cut) = self.shared.world.try_blocking(read).await?;
-        // What was purged or truncated while it was read may be missing at the ends; nothing else
-        // may: a hole here would be a committed entry that is never applied.
+        // Entries that were purged or truncated during the read may be missing at the ends. No others may be missing, because a
+        // gap here would be a committed entry that is never applied.
         let Some((start, end)) = self.memory().bounds() else { return Ok(Vec::new()) };
         let index = |entry: &Entry| entry.log_id.index;
         let expected = first.max(start);

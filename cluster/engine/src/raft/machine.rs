@@ -21,18 +21,18 @@ use super::snapshots::Snapshots;
 use super::type_config::TypeConfig;
 use super::types::{Answer, LogId, Proposal, Snapshot, SnapshotMeta, StoredMembership, Types};
 
-/// What the log has made so far.
+/// The state that results from the applied log.
 #[derive(Clone, Default)]
 pub struct State {
     /// The rooms, sessions and tracks.
     pub shard: Shard,
-    /// The last entry that is in it.
+    /// The last applied entry.
     pub applied: Option<LogId>,
-    /// The last membership that is in it.
+    /// The last applied membership.
     pub membership: StoredMembership,
 }
 
-/// The state, for readers. Clones share it.
+/// A handle for reading the state. Clones share it.
 #[derive(Clone, Default)]
 pub struct SharedState {
     state: Arc<RwLock<State>>,
@@ -41,17 +41,17 @@ pub struct SharedState {
 }
 
 impl SharedState {
-    /// The next snapshot is not postponed. Openraft does not tell a requested one from a scheduled one.
+    /// Keeps the next snapshot from being postponed. Openraft does not distinguish a requested snapshot from a scheduled one.
     pub(crate) fn demand_snapshot(&self) {
         self.is_snapshot_demanded.store(true, Ordering::Release);
     }
 
-    /// Why this build can't go on with the log, if it met what a newer build wrote: a whole sentence.
+    /// If this build met data that a newer build wrote, returns a sentence that says why it can't continue the log.
     pub fn newer(&self) -> Option<&str> {
         self.newer.get().map(String::as_str)
     }
 
-    /// Remembers that `what` was written by a newer build. Raft stops with the error.
+    /// Records that `what` was written by a newer build, and returns the error that stops Raft.
     fn stop_at(&self, what: &str, newer: Newer) -> io::Error {
         let sentence = format!(
             "{what} was written by a newer build ({newer}). Nothing is lost: install the build that the other nodes \
@@ -60,10 +60,10 @@ impl SharedState {
         io::Error::other(self.newer.get_or_init(|| sentence).clone())
     }
 
-    /// Locks it for a look.
+    /// Locks the state for reading.
     ///
     /// # Panics
-    /// If applying panicked: no one may see a state that is half changed.
+    /// Panics if applying an entry has panicked, since no reader may see a partly changed state.
     pub fn read(&self) -> RwLockReadGuard<'_, State> {
         self.state.read().expect("applying an entry never panics")
     }
@@ -73,7 +73,7 @@ impl SharedState {
     }
 }
 
-/// Openraft's way to the state.
+/// The state machine that openraft uses.
 pub struct Machine<C = Types> {
     state: SharedState,
     snapshots: Snapshots,
@@ -84,7 +84,7 @@ pub struct Machine<C = Types> {
 }
 
 impl Machine {
-    /// A machine that has applied nothing yet, of a build that knows feature levels up to `known`.
+    /// Creates a state machine that has applied nothing yet, for a build that supports feature levels up to `known`.
     pub fn new(
         snapshots: Snapshots,
         observer: Arc<dyn ApplyObserver>,
@@ -100,7 +100,7 @@ impl Machine {
         }
     }
 
-    /// The same machine for another runtime.
+    /// Converts the state machine to another runtime's type configuration.
     pub(super) fn retyped<C>(self) -> Machine<C> {
         let Self { state, snapshots, observer, known, pace, .. } = self;
         Machine { state, snapshots, observer, known, pace, config: PhantomData }
@@ -108,8 +108,8 @@ impl Machine {
 }
 
 impl<C: TypeConfig> Machine<C> {
-    /// The entries of a proposal. An entry that this build can't apply stops the node before it: skipping it would make
-    /// this node's rooms differ from the others'.
+    /// Decodes the entries of a proposal. The node stops before an entry that this build can't apply, because skipping it would
+    /// make this node's rooms diverge from the others'.
     fn decode(&self, index: u64, proposal: &Proposal) -> io::Result<Vec<LogEntry>> {
         let entries = proposal.decode().map_err(io::Error::other)?;
         for entry in &entries {
@@ -119,7 +119,7 @@ impl<C: TypeConfig> Machine<C> {
         Ok(entries)
     }
 
-    /// The state, for readers.
+    /// Returns a handle for reading the state.
     pub fn state(&self) -> SharedState {
         self.state.clone()
     }
@@ -171,7 +171,7 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
                 done.events.extend(applied.events);
                 answer.0.push(applied.outcome);
             }
-            // First the one who waits for the outcome: many a watcher may be woken next.
+            // The proposer gets its outcome first, because the observer may wake many watchers.
             if let Some(responder) = responder {
                 responder.send(answer);
             }
@@ -239,7 +239,7 @@ fn place(id: LogId) -> (u64, u64) {
     (id.committed_leader_id().term, id.index)
 }
 
-/// A state that stands still while it is written down, once.
+/// A frozen copy of the state, from which one snapshot is built.
 pub struct Builder<C = Types> {
     state: Option<State>,
     snapshots: Snapshots,
@@ -254,7 +254,8 @@ impl<C: TypeConfig> RaftSnapshotBuilder<C> for Builder<C> {
         let State { shard, applied, membership } =
             state.ok_or_else(|| io::Error::other("this state was saved already"))?;
         let meta = SnapshotMeta { last_log_id: applied, last_membership: membership };
-        // The shard is let go there too: what changed meanwhile is no longer shared, and takes its time.
+        // The shard is also dropped on the blocking thread. Parts that changed meanwhile are no longer
+        // shared, and are slow to free.
         let encode = move || Ok(Bytes::from(shard.to_wire().encode_to_vec()));
         let snapshot = self.snapshots.blocking(encode).await?;
         self.snapshots.save(meta.clone(), snapshot.clone()).await?;

@@ -1,4 +1,4 @@
-//! Who is in the group, and how a node takes the place of another.
+//! The status of the group's members, and the admission of nodes that join or replace another.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,14 +21,14 @@ use crate::disk::identity::{Folder, Id, Stage, Step};
 use crate::error::api_error::ApiError;
 use crate::task::poll;
 
-/// A learner this close to the end of the log can vote without holding anybody up.
+/// A learner this close to the end of the log can vote without delaying commits.
 pub const LAG_ENTRIES_MAX: u64 = 64;
-/// Not heard of for this long: not alive.
+/// A member counts as alive if it was heard within this time.
 const ALIVE_WITHIN: Duration = Duration::from_secs(1);
-/// The only member has no lease that could run out.
+/// The polling interval of a sole member, which has no lease that could expire.
 const ALONE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Where the group stands.
+/// Derives the group's status from openraft's metrics.
 pub fn status(metrics: &RaftMetrics<impl TypeConfig>, lease: Duration) -> GroupStatus {
     let leads = metrics.current_leader == Some(metrics.id) && metrics.state.is_leader();
     let membership = metrics.membership_config.membership();
@@ -77,8 +77,8 @@ pub fn heard_within(
     alone || metrics.last_quorum_acked.is_some_and(|at| at.elapsed() < age)
 }
 
-/// Publishes a group's status whenever something in it changes that is worth waking for, and
-/// writes down that the log has begun once it has.
+/// Publishes the group's status whenever more than its progress changes. Also records in the data folder that
+/// the log has started.
 pub(crate) async fn follow_status(
     handle: Arc<PacedHandle>,
     folder: Arc<Folder>,
@@ -90,7 +90,7 @@ pub(crate) async fn follow_status(
     let mut lacking_since = None;
     while !changes.is_closed() {
         let now = metrics.borrow_watched().clone();
-        // A vote counts: from then on this folder has promised something.
+        // A vote counts too, because from then on this folder holds a promise.
         let begun = now.current_term > 0 || now.last_log_index.is_some();
         if begun
             && folder.identity().stage != Stage::Member
@@ -117,15 +117,15 @@ pub(crate) async fn follow_status(
         let lacking = hopes.then(|| *lacking_since.get_or_insert_with(tokio::time::Instant::now));
         let pause = ticks.adjust(&handle, now.state.is_leader());
         let lease = handle.election_max();
-        // A leader that was elected a moment ago has the votes of a majority, which say as much.
+        // A leader that was just elected has the votes of a majority, which are as good as a lease.
         handle.lease.set_lost(lacking.is_some_and(|since| since.elapsed() > lease * 2));
         changes.send_if_modified(|last| {
             let differs = !same(last, &next);
             *last = next;
             differs
         });
-        // The metrics change with every commit: they are followed only where one of those brings the lease.
-        // A lease that runs out is a change that nothing reports.
+        // The full metrics change with every commit, so they are watched only while the leader waits for its lease. Nothing
+        // reports that a lease has expired, so that takes a timer.
         let changed = tokio::select! {
             changed = rare.changed() => changed,
             changed = metrics.changed(), if hopes => changed,
@@ -139,7 +139,7 @@ pub(crate) async fn follow_status(
     handle.heard.set_alone(false);
 }
 
-/// Whether two standings differ in nothing but progress.
+/// Returns whether two statuses differ in nothing but progress.
 fn same(one: &GroupStatus, other: &GroupStatus) -> bool {
     let leadership = |status: &GroupStatus| (status.term, status.leader, status.leads_with_lease);
     let member = |a: &Member, b: &Member| {
@@ -151,9 +151,9 @@ fn same(one: &GroupStatus, other: &GroupStatus) -> bool {
 }
 
 impl<C: TypeConfig> Handle<C> {
-    /// Stops Raft for good, with the reason for whoever looks: nothing is voted for or acknowledged any more.
+    /// Stops Raft permanently and records the reason. The node no longer votes or acknowledges anything.
     pub async fn give_up(&self, reason: String) {
-        // The first reason stays.
+        // The first reason is kept.
         let _ = self.given_up.set(reason);
         self.store.stop_waiting();
         if let Err(error) = self.raft.shutdown().await {
@@ -161,22 +161,23 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
-    /// The data folders of the members, by the committed membership that was applied here.
+    /// Returns the incarnations of the members' data folders, according to the applied membership.
     pub fn folders(&self) -> BTreeSet<[u8; 16]> {
         self.state.read().membership.nodes().map(|(_, node)| node.incarnation).collect()
     }
 
-    /// Where the members are reached, by the same.
+    /// Returns the members' peer addresses, according to the applied membership.
     pub fn addresses(&self) -> BTreeSet<String> {
         self.state.read().membership.nodes().map(|(_, node)| node.addresses.peers.clone()).collect()
     }
 
-    /// The members, by the same.
+    /// Returns the members, according to the applied membership.
     pub fn members(&self) -> Vec<(u64, PeerNode)> {
         self.state.read().membership.nodes().map(|(id, node)| (*id, node.clone())).collect()
     }
 
-    /// The node that votes at a place, by the same. The latest one, while votes are being swapped.
+    /// Returns the Raft id of the voter whose `--id` is `place`, according to the applied membership. While one voter is
+    /// replacing another, this is the newer one.
     pub fn voter_at(&self, place: u64) -> Option<u64> {
         let state = self.state.read();
         let voters = state.membership.voter_ids().filter(|id| {
@@ -185,7 +186,7 @@ impl<C: TypeConfig> Handle<C> {
         voters.max()
     }
 
-    /// Begins the group, with these nodes. Nothing if it has begun.
+    /// Initializes the group with these members. Does nothing if it is already initialized.
     pub async fn found(&self, members: BTreeMap<u64, PeerNode>) -> Result<(), String> {
         let begun = self.raft.is_initialized().await.map_err(|error| error.to_string())?;
         if begun {
@@ -194,8 +195,8 @@ impl<C: TypeConfig> Handle<C> {
         self.raft.initialize(members).await.map_err(|error| error.to_string())
     }
 
-    /// Lets a node that replaces another in, one step at each call: as a learner, then, once it has
-    /// caught up on log and songs, as a voter in the other's stead.
+    /// Admits a node that replaces another, one step per call: first as a learner, and once it has caught up on the log and the
+    /// songs, as a voter instead of the other node.
     pub async fn admit(self: &Arc<Self>, request: &JoinRequest) -> Result<JoinReply, Status> {
         let metrics = self.raft.metrics().borrow_watched().clone();
         let membership = metrics.membership_config.clone();
@@ -259,7 +260,7 @@ impl<C: TypeConfig> Handle<C> {
         Ok(if is_promoted { JoinReply { voter: true, ..answer("") } } else { answer("songs") })
     }
 
-    /// Another learner that has caught up, and the log index at which it held the songs.
+    /// Finds another learner that has caught up. Returns its Raft id and the log index at which it held the songs.
     fn partner_for(&self, request: &JoinRequest, metrics: &RaftMetrics<C>) -> Option<(u64, u64)> {
         let ready = self.admissions.ready_besides(request.node, request.holds_at);
         self.status(metrics).members.into_iter().find_map(|it| {
@@ -284,8 +285,8 @@ impl<C: TypeConfig> Handle<C> {
         Ok(is_promoted)
     }
 
-    /// Whether the place is waiting for this very node, or has it: a node that `votes` is needed until a later one does.
-    /// Answers its incarnation.
+    /// Checks that the cluster expects this very node for its `--id`, or already has it: a node that `votes` is needed until a
+    /// later one does. Returns the node's incarnation.
     fn check_joiner(&self, request: &JoinRequest, votes: bool) -> Result<Id, Status> {
         let incarnation = Id::from_wire(&request.incarnation)
             .ok_or(Status::invalid_argument("no incarnation"))?;
@@ -318,7 +319,7 @@ impl<C: TypeConfig> Handle<C> {
         if !stale.is_empty() {
             self.change(ChangeMembers::RemoveNodes(stale)).await?;
         }
-        // The record of two addresses is for builds that know it.
+        // The record with two addresses is used only once all builds can read it.
         let clients = match self.state.read().shard.level() >= FeatureLevel::DOORS {
             true => request.client_address.as_str(),
             false => "",
@@ -331,7 +332,7 @@ impl<C: TypeConfig> Handle<C> {
         self.change(ChangeMembers::AddNodes(BTreeMap::from([(request.node, node)]))).await
     }
 
-    /// The new node votes from here on, and the one that it replaces, if any, does not. False: it has to ask again.
+    /// Makes the new node a voter, instead of the node that it replaces, if any. Returns false if the node has to ask again.
     async fn swap_vote(
         self: &Arc<Self>,
         request: &JoinRequest,
@@ -342,7 +343,7 @@ impl<C: TypeConfig> Handle<C> {
         let others: BTreeSet<u64> = others.collect();
         let mut voters: BTreeSet<u64> =
             membership.voter_ids().filter(|id| others.contains(id)).collect();
-        // A node that replaces none leaves the others as they are: another one may get its vote at the same time.
+        // A node that replaces no voter leaves the others unchanged, since another node may be promoted at the same time.
         let change = match voters.len() == membership.voter_ids().count() {
             true => ChangeMembers::AddVoterIds(BTreeSet::from([request.node])),
             false => {
@@ -358,7 +359,7 @@ impl<C: TypeConfig> Handle<C> {
     }
 }
 
-/// A node whose build does not know the feature level in force would stop at the first entry that needs it.
+/// Rejects a node whose build does not support the current feature level. It would stop at the first entry that needs it.
 fn check_level(request: &JoinRequest, in_force: FeatureLevel) -> Result<(), Status> {
     let known = FeatureLevel(request.level);
     if known >= in_force {
@@ -371,7 +372,7 @@ fn check_level(request: &JoinRequest, in_force: FeatureLevel) -> Result<(), Stat
     )))
 }
 
-/// What a new node still lacks before it may vote, if anything. `required`: see [`super::admission::Admissions`].
+/// Returns what a new node still lacks before it may vote, if anything. For `required`, see [`super::admission::Admissions`].
 fn missing(
     metrics: &RaftMetrics<impl TypeConfig>,
     request: &JoinRequest,
@@ -384,12 +385,12 @@ fn missing(
     if matched.is_none() || behind > LAG_ENTRIES_MAX {
         return Some(format!("{behind} log entries"));
     }
-    // What it holds of an older state says nothing of the songs that came since.
+    // Holding the songs of an older state says nothing about the songs that were added since.
     let holds_songs = request.holds_songs && request.holds_at >= required;
     (!holds_songs).then(|| "songs".to_owned())
 }
 
-/// Nodes that began to take `place` and were lost before they voted.
+/// Returns the learners that began to join with the `--id` `place` and were lost before they became voters.
 fn learners_of(membership: &StoredMembership, place: u64) -> BTreeSet<u64> {
     let voters: BTreeSet<u64> = membership.voter_ids().collect();
     let at_place =

@@ -1,4 +1,4 @@
-//! What a process knows of its log without asking the disk: the newest entries, and where it begins and ends.
+//! The in-memory part of the log: its newest entries and its bounds.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard};
@@ -7,17 +7,17 @@ use openraft::entry::RaftEntry;
 
 use super::types::{Entry, LogId, Vote, after};
 
-/// Entries kept in memory once they are on disk.
+/// The most entries that stay in memory once they are on disk.
 const TAIL_ENTRIES_MAX: usize = 4096;
-/// Their encoded size, roughly.
+/// The limit of their approximate encoded size.
 const TAIL_BYTES_MAX: usize = 2 << 20;
 
-/// What is known of the log without asking the disk.
+/// The state of the log that is available without reading the disk.
 #[derive(Debug, Default)]
 pub struct Memory {
     /// The last vote.
     pub vote: Option<Vote>,
-    /// How far the log was known to be committed.
+    /// The last log id known to be committed.
     pub committed: Option<LogId>,
     /// The last log id that was purged.
     pub purged: Option<LogId>,
@@ -25,13 +25,13 @@ pub struct Memory {
     pub last: Option<LogId>,
     /// Index of the first entry; `None` if there is no entry.
     pub first: Option<u64>,
-    /// The newest entries, without a hole, up to `last`.
+    /// The newest entries, without gaps, up to `last`.
     tail: VecDeque<Entry>,
     tail_bytes: usize,
 }
 
 impl Memory {
-    /// The first and the last index in the log; nothing if it is empty.
+    /// Returns the first and the last index in the log, or `None` if it is empty.
     pub fn bounds(&self) -> Option<(u64, u64)> {
         Some((self.first?, self.last?.index))
     }
@@ -44,7 +44,7 @@ impl Memory {
         self.tail.push_back(entry);
     }
 
-    /// Forgets the oldest entries above the limits, if sled has them: it has all below `written`.
+    /// Evicts the oldest entries while the tail exceeds its limits, but only those below `written`, which sled has.
     pub fn trim(&mut self, written: u64) {
         while self.tail.len() > TAIL_ENTRIES_MAX || self.tail_bytes > TAIL_BYTES_MAX {
             if self.tail.front().is_none_or(|oldest| oldest.log_id.index >= written) {
@@ -55,7 +55,7 @@ impl Memory {
         }
     }
 
-    /// Forgets the entries from `from` on. `last` is the last log id then.
+    /// Removes the entries from `from` on. `last` becomes the last log id.
     pub fn truncate(&mut self, from: u64, last: Option<LogId>) {
         while self.tail.back().is_some_and(|newest| newest.log_id.index >= from) {
             let newest = self.tail.pop_back();
@@ -65,7 +65,7 @@ impl Memory {
         self.last = last;
     }
 
-    /// Forgets the entries up to `upto`.
+    /// Removes the entries up to and including `upto`.
     pub fn purge(&mut self, upto: LogId) {
         while self.tail.front().is_some_and(|oldest| oldest.log_id.index <= upto.index) {
             let oldest = self.tail.pop_front();
@@ -93,7 +93,7 @@ impl Memory {
     }
 }
 
-/// How many bytes an entry takes, roughly.
+/// Returns the approximate size of an entry in bytes.
 pub fn size(entry: &Entry) -> usize {
     match &entry.payload {
         openraft::EntryPayload::Normal(proposal) => 64 + proposal.encoded_len(),
@@ -101,7 +101,7 @@ pub fn size(entry: &Entry) -> usize {
     }
 }
 
-/// Locks the memory. Nothing in here panics half-way through a change.
+/// Locks the memory. Poisoning is ignored, because nothing here panics halfway through a change.
 pub fn lock(memory: &Mutex<Memory>) -> MutexGuard<'_, Memory> {
     memory.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }

@@ -1,7 +1,7 @@
 //! Raft's calls to other nodes, over tonic.
 //!
-//! Log entries flow over one pipelined stream; heartbeats over another, and votes as calls of their
-//! own, on a connection of their own, so that no batch of entries delays the proof that the leader lives.
+//! Log entries flow over one pipelined stream. Heartbeats use another stream and votes use unary calls, both on a separate
+//! connection, so that no batch of entries delays the proof that the leader is alive.
 
 mod edge_lag;
 mod factory;
@@ -49,11 +49,11 @@ use pulse::{HEARTBEATS_OPEN_MAX, Pulse};
 
 /// Bytes of a snapshot in one message.
 const CHUNK_BYTES: usize = 64 << 10;
-/// A follower that stores nothing of what it was sent for this long is treated as unreachable.
-/// Far above a slow disk's sync, so that one only slows the log down.
+/// A follower that stores none of the entries sent to it for this long is treated as unreachable. This is far longer than a slow
+/// disk's sync, so that a slow disk only slows the log down.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The way to one node.
+/// Raft's client for one other node.
 pub struct Peer<C = Types> {
     link: Link,
     lane: Traffic,
@@ -72,7 +72,7 @@ impl<C: TypeConfig> Peer<C> {
         self.link.log_refusal(status);
         match status.code() {
             Code::DeadlineExceeded | Code::Cancelled => self.timeout(action, ttl),
-            // Not there, or not the one that is meant: ask again later, not at once.
+            // The node is down, or is not the intended one, so retry after a backoff.
             Code::Unavailable
             | Code::FailedPrecondition
             | Code::Unauthenticated
@@ -81,7 +81,7 @@ impl<C: TypeConfig> Peer<C> {
         }
     }
 
-    /// What an answer says, if it can be: a node whose term was forged would hand it on with its answers.
+    /// Decodes a response and validates its term. A node whose term was forged would otherwise spread it through its responses.
     fn read<A: Format + TellsTerm>(&self, answer: &RaftMessage) -> Result<A, Status> {
         let answer: A = decode(answer)?;
         let bounds = Bounds { from: self.target, own_term: (self.own_term)(), committed: None };
@@ -94,7 +94,7 @@ impl<C: TypeConfig> Peer<C> {
         RPCError::Timeout(Timeout { action, id: self.id, target: self.target, timeout })
     }
 
-    /// One call and its answer, within `ttl`.
+    /// Makes a unary call, which must complete within `ttl`.
     async fn call<Q: Format, A: Format + TellsTerm>(
         &self,
         action: RPCTypes,
@@ -114,7 +114,7 @@ impl<C: TypeConfig> Peer<C> {
             };
             self.read(&answer.into_inner())
         };
-        // The deadline in the request covers the wait for the answer, not that for a connection.
+        // The deadline in the request covers the wait for the response, but not the wait for a connection.
         match tokio::time::timeout(ttl, call).await {
             Ok(answer) => answer.map_err(|status| self.failed(&status, action, ttl)),
             Err(_) => Err(self.timeout(action, ttl)),
@@ -129,8 +129,8 @@ impl<C: TypeConfig> Peer<C> {
     where
         S: Stream<Item = AppendEntriesRequest<C>> + OptionalSend + Unpin + 'static,
     {
-        // Openraft's pause after a failure is in here, in front of its first request: whoever connected before that
-        // would call a node that is down again and again, as fast as it can.
+        // Openraft's backoff after a failure is part of `input`, before its first request. Connecting any earlier would call a
+        // node that is down in a tight loop.
         let Some(first) = input.next().await else {
             return Ok(Box::pin(futures_util::stream::empty()));
         };
@@ -141,7 +141,7 @@ impl<C: TypeConfig> Peer<C> {
         let lease = self.lease.clone();
         let requests = input.filter_map(move |request| {
             opens.asked(&request);
-            // Openraft's own types always encode; were it otherwise, the missing answer would end the stream.
+            // Openraft's own types always encode. If one did not, the missing response would end the stream.
             std::future::ready(encode_append(&request, &lease).ok())
         });
         let failed = |status: Status| self.failed(&status, RPCTypes::AppendEntries, setup);
@@ -162,7 +162,7 @@ impl<C: TypeConfig> Peer<C> {
             loop {
                 let answer = match tokio::time::timeout(APPEND_TIMEOUT, answers.message()).await {
                     Ok(answer) => answer,
-                    // Nothing to say while nothing was asked.
+                    // Silence is expected while no request is in flight.
                     Err(_) if open.is_empty() => continue,
                     Err(_) => {
                         let silent = peer.timeout(RPCTypes::AppendEntries, APPEND_TIMEOUT);
@@ -191,7 +191,7 @@ impl<C: TypeConfig> Peer<C> {
         Ok(Box::pin(answers))
     }
 
-    /// One heartbeat and its answer, within `ttl`.
+    /// Sends one heartbeat and waits for its response, within `ttl`.
     async fn beat(
         &mut self,
         request: &AppendEntriesRequest<C>,
@@ -247,7 +247,7 @@ impl<C: TypeConfig> Peer<C> {
             data: body.slice(at..body.len().min(at + CHUNK_BYTES)),
         });
         let chunks = futures_util::stream::iter(std::iter::once(first).chain(rest));
-        // Flow control asks for a chunk only when earlier ones have left.
+        // Flow control polls for a chunk only when earlier ones have been sent.
         let chunks = chunks.inspect(move |_| progress.notify_one());
         let answer = client.install_snapshot(self.link.request(chunks, None)).await?;
         self.read(&answer.into_inner())
@@ -282,7 +282,7 @@ impl<C: TypeConfig> RaftNetworkV2<C> for Peer<C> {
         S: Stream<Item = AppendEntriesRequest<C>> + OptionalSend + Unpin + 'static,
     {
         match self.lane {
-            // A heartbeat is one question and one answer.
+            // A heartbeat is one request and one response.
             Traffic::Quick => Box::pin(async move {
                 let answer = match input.next().await {
                     Some(request) => Some(self.beat(&request, option.hard_ttl()).await?),

@@ -1,62 +1,62 @@
-//! Who is told what this node applies.
+//! The observer of the entries that this node applies.
 
 use jam_proto::event::Event;
 use jam_proto::ids::{ContentHash, RoomCode};
 use jam_proto::shard::{Evicted, Shard};
 use jam_proto::wire::v1::Track;
 
-/// What an entry of the log holds.
+/// The payload of a log entry.
 #[derive(Clone, Debug)]
 pub enum Payload<'a> {
-    /// Nothing: a leader's first one.
+    /// An empty entry, which is a leader's first.
     Blank,
-    /// The members from here on, as text.
+    /// The new membership, as text.
     Members(String),
     /// An encoded `LogBatch`.
     Batch(&'a [u8]),
 }
 
-/// An entry of the log that was applied, and what it did.
+/// An applied log entry and its effects.
 #[derive(Clone, Debug)]
 pub struct AppliedEntry<'a> {
     /// The term that it was proposed in.
     pub term: u64,
-    /// Its place in the log.
+    /// Its index in the log.
     pub index: u64,
-    /// What it holds.
+    /// Its payload.
     pub payload: Payload<'a>,
-    /// What watchers of each room hear.
+    /// The events for the watchers of each room.
     pub events: Vec<(RoomCode, Vec<Event>)>,
-    /// What is to be kept of songs since, and what is not, in the order in which the log says so.
+    /// The song data that became needed or was released, in log order.
     pub songs: Vec<SongChange>,
     /// Sessions that were closed to make room for others.
     pub evicted: Vec<Evicted>,
 }
 
 impl<'a> AppliedEntry<'a> {
-    /// One that changed nothing.
+    /// Creates an entry without effects.
     pub fn new(term: u64, index: u64, payload: Payload<'a>) -> Self {
         let (events, songs, evicted) = Default::default();
         Self { term, index, payload, events, songs, evicted }
     }
 }
 
-/// A change of the bytes that the log needs.
+/// A change in which song data the log needs.
 #[derive(Clone, Debug)]
 pub enum SongChange {
-    /// It needs those of this track, and of what was made of it.
+    /// This track's data is needed, and so is the data derived from it.
     Needed(Track),
-    /// It does not need these any more: a track's own, or what was made of one.
+    /// This blob is no longer needed. It is a track's own data, or was derived from a track.
     Released(ContentHash),
 }
 
-/// Hears what is applied, in log order, while the state is locked: what it publishes and what a reader then finds in the
-/// state belong together.
+/// Observes applied entries in log order. It is called while the state is locked, so what it publishes is consistent with what a
+/// reader then finds in the state.
 pub trait ApplyObserver: Send + Sync {
-    /// This node takes part in the log as the node of this id. Before anything is applied.
+    /// Called with this node's Raft id, before anything is applied.
     fn joined(&self, _node: u64) {}
-    /// An entry was applied, and this is the state since.
+    /// Called after an entry was applied, with the resulting state.
     fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard);
-    /// A snapshot took the place of the state. The last entry in it is `index`, of `term`.
+    /// Called after a snapshot replaced the state. The snapshot's last entry has this `term` and `index`.
     fn snapshot_installed(&self, term: u64, index: u64, state: &Shard);
 }

@@ -1,10 +1,10 @@
-//! Requests on a stream of log entries that have no answer yet.
+//! Tracks the requests on a stream of log entries that have no response yet.
 //!
-//! Openraft takes an answer that holds the log up to X for the answer to all requests that end at X or before, and counts
-//! the leader as heard when the last of those was sent. But the next request may end at X, too: one that has no entries
-//! and only tells how far the log is committed. A leader that was stopped for seconds sends such a one before
-//! it reads what was answered long ago, and then believes in a lease that nobody gave it, and in reads
-//! that no majority confirmed. So an answer is kept back while a later request that it would answer as well is open.
+//! Openraft treats a response that acknowledges the log up to X as the response to all requests that end at or before X, and
+//! counts the leader as heard when the last of those was sent. But the next request may end at X too, if it has no entries and
+//! only carries the commit index. A leader that was paused for seconds sends such a request before it reads the old responses. It
+//! would then rely on a lease that nobody granted, and on reads that no majority confirmed. So a response is held back while a
+//! later request that it would also cover is in flight.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,18 +14,18 @@ use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
 use super::type_config::TypeConfig;
 use super::types::LogId;
 
-/// The requests, in order. Clones share them.
+/// The last log id of each request in flight, in order. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub struct Open(Arc<Mutex<VecDeque<Option<LogId>>>>);
 
 impl Open {
-    /// A request is sent.
+    /// Records that a request is being sent.
     pub fn asked(&self, request: &AppendEntriesRequest<impl TypeConfig>) {
         let last = request.entries.last().map(|entry| entry.log_id);
         self.asks().push_back(last.or(request.prev_log_id));
     }
 
-    /// The oldest request was answered; whether Openraft may hear of it.
+    /// Records the response to the oldest request, and returns whether it may be passed to openraft.
     pub fn answered<C: TypeConfig>(&self, answer: &StreamAppendResult<C>) -> bool {
         let mut asks = self.asks();
         asks.pop_front();
@@ -35,7 +35,7 @@ impl Open {
         }
     }
 
-    /// Whether nothing waits for an answer.
+    /// Returns whether no request is in flight.
     pub fn is_empty(&self) -> bool {
         self.asks().is_empty()
     }
@@ -57,7 +57,7 @@ mod tests {
         LogId::new(1.into(), index)
     }
 
-    /// A request behind `prev`, with entries up to `last`.
+    /// Returns a request with the entries after `prev`, up to `last`.
     fn request(prev: u64, last: u64) -> AppendEntriesRequest<Types> {
         let entry = |index| Entry::new_blank(at(index));
         AppendEntriesRequest {

@@ -1,7 +1,7 @@
 //! The factor by which a node stretches its configured election timeouts and lease, from its round trips to the voters.
 //!
-//! Nodes measure independently and may disagree. So a leader that needs a longer lease asks for it in each heartbeat, and relies on
-//! it only where a follower has granted it.
+//! Nodes measure independently and may disagree. So a leader that needs a longer lease asks for it in each heartbeat, and relies
+//! on it only where a follower has granted it.
 
 mod samples;
 
@@ -17,14 +17,15 @@ use tokio::time::Instant;
 use crate::net::peers::Distance;
 use samples::Samples;
 
-/// For a call whose answer no election depends on.
+/// The timeout of a call that no election depends on.
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(2);
-/// In the shortest election timeout. One heartbeat is in flight at a time, so the last answered one is up to two round trips old.
+/// The round trips that must fit in the shortest election timeout. One heartbeat is in flight at a time, so the last answered one
+/// is up to two round trips old.
 const ROUND_TRIPS_PER_ELECTION: u32 = 3;
 /// The longest lease that a leader can ask for.
 const LEASE_MAX: Duration = Duration::from_secs(10);
 
-/// One node's pace.
+/// One node's stretch factor, with the measurements and leases that determine it.
 #[derive(Debug, Default)]
 pub(crate) struct Pace {
     factor: AtomicU32,
@@ -37,7 +38,7 @@ pub(crate) struct Pace {
 
 #[derive(Debug, Default)]
 struct State {
-    /// As configured.
+    /// The configured shortest election timeout. `lease` is the configured value too.
     election_min: Duration,
     lease: Duration,
     voters: BTreeSet<u64>,
@@ -57,12 +58,12 @@ impl Pace {
         (state.election_min, state.lease) = (election_min, lease);
     }
 
-    /// 1 on a LAN.
+    /// Returns the stretch factor, which is 1 on a LAN.
     pub fn factor(&self) -> u32 {
         self.factor.load(Relaxed).max(1)
     }
 
-    /// Only voters set the pace. Other members are measured so that it is right as soon as they vote.
+    /// Sets the members. Only voters affect the factor. The others are measured so that it is right as soon as they vote.
     pub fn set_members(&self, members: &BTreeSet<u64>, voters: BTreeSet<u64>, now: Instant) {
         let mut state = self.lock();
         state.samples.retain(|id, _| members.contains(id));
@@ -84,12 +85,12 @@ impl Pace {
         self.update(&mut self.lock(), now);
     }
 
-    /// Zero if it is not known.
+    /// Returns the estimated round trip to `node`, or zero if it is not known.
     pub fn round_trip_to(&self, node: u64, now: Instant) -> Duration {
         self.lock().samples.get(&node).map_or(Duration::ZERO, |samples| samples.estimate(now))
     }
 
-    /// How long a call to `node` may take, for which openraft allows `configured`.
+    /// Returns the timeout of a call to `node`, for which openraft allows `configured`.
     pub fn call_timeout(&self, node: u64, configured: Duration) -> Duration {
         match self.lock().voters.contains(&node) {
             true => configured * self.factor(),
@@ -97,7 +98,7 @@ impl Pace {
         }
     }
 
-    /// The lease to ask followers for, in ms; 0: the configured one is enough.
+    /// Returns the lease in milliseconds to request from followers, or 0 if the configured one is enough.
     pub fn wanted_lease_ms(&self) -> u32 {
         let state = self.lock();
         match state.measured {
@@ -106,7 +107,7 @@ impl Pace {
         }
     }
 
-    /// A leader asks for a lease. Call this before Raft sees its heartbeat.
+    /// Grants the lease that a leader requests. Call this before Raft sees its heartbeat.
     pub fn promise(&self, lease_ms: u32, now: Instant) {
         if lease_ms == 0 {
             return;
@@ -119,7 +120,7 @@ impl Pace {
         self.update(&mut state, now);
     }
 
-    /// A follower has granted this node, as the leader in `term`, a lease.
+    /// Records that a follower has granted a lease to this node, as the leader in `term`.
     pub fn note_grant(&self, node: u64, term: u64, until: Instant) {
         self.lock().granted.insert(node, (term, until));
     }

@@ -1,4 +1,4 @@
-//! Changes on their way into the database.
+//! A batch of changes for the database.
 
 use std::io;
 
@@ -8,7 +8,7 @@ use super::format::{self, Format};
 use super::journal::Step;
 use super::layout;
 
-/// Changes that the database gets at once.
+/// Changes that are applied to the database together.
 #[derive(Default)]
 pub struct Pending {
     changes: Vec<(Vec<u8>, Option<Vec<u8>>)>,
@@ -19,7 +19,7 @@ impl Pending {
     pub fn set(&mut self, key: Vec<u8>, value: Vec<u8>) {
         debug_assert!(
             value.len() <= layout::VALUE_BYTES_MAX,
-            "longer values are cut by those who make them"
+            "the caller must split longer values"
         );
         self.changes.push((key, Some(value)));
     }
@@ -34,12 +34,12 @@ impl Pending {
         self.changes.is_empty()
     }
 
-    /// Tells the database, which makes it durable when it is synced.
+    /// Writes the changes to the database. They become durable when it is synced.
     pub fn apply(self, db: &dyn Database) -> io::Result<()> {
         if self.is_empty() { Ok(()) } else { db.apply(self.changes) }
     }
 
-    /// Adds a step of the journal. Of a purge, the entries themselves are removed elsewhere.
+    /// Adds a step of the journal. A purge only sets the purged log id, and the entries are removed elsewhere.
     pub fn step(&mut self, step: &Step<'_>, db: &dyn Database) -> io::Result<()> {
         match step {
             Step::Append { id, entry } => {
@@ -49,7 +49,7 @@ impl Pending {
             }
             Step::Vote(vote) => self.set(layout::VOTE.to_vec(), encode(vote)?),
             Step::Truncate { from, .. } => {
-                // What is to go may still be in this batch.
+                // Entries to remove may still be in this batch.
                 std::mem::take(self).apply(db)?;
                 for entry in db.range(layout::entry_keys(*from..=u64::MAX)) {
                     self.remove(entry?.0);
@@ -61,7 +61,7 @@ impl Pending {
     }
 }
 
-/// A small value for a key under `m`.
+/// Encodes a small value for a metadata key (prefix `m`).
 pub fn encode<T: Format>(value: &T) -> io::Result<Vec<u8>> {
     format::to_bytes(value).map_err(io::Error::other)
 }

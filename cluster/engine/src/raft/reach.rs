@@ -1,9 +1,8 @@
-//! Which members this node has heard from lately, and so whether it can reach a majority of the voters.
+//! Tracks which members this node has heard from recently, and so whether it can reach a majority of the voters.
 //!
-//! Openraft says who leads. While nobody leads, that leaves open whether an election is under way or the majority is
-//! gone. The difference decides what a client is told: to retry, or that its edit was refused. So each call that
-//! a member answers, and each call that comes from one, is noted. Followers call each other in elections only, but those
-//! follow one another for as long as nobody leads.
+//! Openraft reports who leads. While nobody does, that leaves open whether an election is under way or the majority is gone. The
+//! difference decides whether a client is told to retry, or that its edit was refused. So each response and each call from a
+//! member is recorded. Followers call each other only in elections, but elections repeat for as long as nobody leads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -11,10 +10,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A majority counts as reachable for at least this long after it was heard, so that a short election never counts as a
-/// lost majority, and an edit without a majority is refused within a second all the same.
+/// A majority counts as reachable for at least this long after it was heard. So a short election never counts as a lost majority,
+/// and an edit without a majority is still refused within a second.
 const TIMEOUT_MIN: Duration = Duration::from_millis(500);
-/// And for this many of the longest election timeouts: one until the first pre-vote, and two for split votes.
+/// It also counts as reachable for this many of the longest election timeouts: one until the first pre-vote,
+/// and two for split votes.
 const ELECTIONS: u32 = 3;
 
 /// How long ago a member may have been heard to count as reachable.
@@ -22,17 +22,17 @@ pub fn timeout(election_max: Duration) -> Duration {
     TIMEOUT_MIN.max(election_max * ELECTIONS)
 }
 
-/// When each member was heard last, by its node id.
+/// When each member was last heard, by Raft id.
 #[derive(Debug, Default)]
 pub struct Reach(Mutex<BTreeMap<u64, Instant>>);
 
 impl Reach {
-    /// The member `node` answered a call, or called.
+    /// Records a response or a call from the member `node`.
     pub fn note(&self, node: u64, at: Instant) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(node, at);
     }
 
-    /// Whether this node, `own`, reaches a majority of each set of voters; during a change of the members there are two.
+    /// Returns whether this node, `own`, reaches a majority of each set of voters. There are two sets during a membership change.
     pub fn has_majority(
         &self,
         own: u64,
@@ -67,7 +67,7 @@ mod tests {
         assert!(!reaches(MS(500)));
         reach.note(2, start + MS(400));
         assert!(reaches(MS(899)));
-        // A node that does not vote is no part of a majority.
+        // A node that does not vote does not count toward a majority.
         reach.note(9, start + MS(2000));
         assert!(!reaches(MS(2000)));
     }

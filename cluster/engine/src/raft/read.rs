@@ -1,4 +1,4 @@
-//! Reads what sled holds of a log.
+//! Reads log entries and metadata from sled.
 
 use std::io;
 
@@ -8,7 +8,7 @@ use super::format::{self, Format};
 use super::layout;
 use super::types::Entry;
 
-/// The entries of `first..=last` with their sizes, put together from their parts.
+/// Iterates over the entries of `first..=last` with their sizes, reassembling each from its parts.
 pub fn walk(
     db: &dyn Database,
     first: u64,
@@ -38,7 +38,7 @@ pub fn walk(
     })
 }
 
-/// A value under `m`.
+/// Reads the value of a metadata key (prefix `m`).
 pub fn meta<T: Format>(db: &dyn Database, key: &[u8]) -> io::Result<Option<T>> {
     let value = db.get(key)?;
     let parsed = value.map(|bytes| format::from_bytes(&bytes)).transpose();

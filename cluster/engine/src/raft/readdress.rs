@@ -1,4 +1,4 @@
-//! A member whose addresses have changed, as the leader commits it.
+//! Commits a change of a member's addresses, on the leader.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,12 +17,11 @@ use super::types::PeerNode;
 use crate::disk::identity::Id;
 use crate::error::api_error::ApiError;
 
-/// For the node to answer at its new address.
+/// How long a node may take to respond at its new address.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl<C: TypeConfig> Handle<C> {
-    /// Commits where a member is reached, if this node leads and the member answers there: an address that is wrong would cut
-    /// it off.
+    /// Commits a member's new addresses, if this node leads and the member responds there. A wrong address would cut it off.
     pub async fn readdress(
         self: &Arc<Self>,
         request: &ReaddressRequest,
@@ -69,8 +68,8 @@ impl<C: TypeConfig> Handle<C> {
         Ok(done)
     }
 
-    /// Commits that the member `id` is reached at `address`, for an operator. The member must say so itself: or it would have
-    /// the leader move it back.
+    /// Commits `address` as the address of the member `id`, at an operator's request. The member must advertise that address
+    /// itself, or it would ask the leader to change it back.
     pub async fn move_member(
         self: &Arc<Self>,
         id: u64,
@@ -103,7 +102,7 @@ impl<C: TypeConfig> Handle<C> {
             address: answer.address,
             client_address: answer.client_address,
         };
-        // A change that failed may have been logged.
+        // A change that failed may still have been appended to the log.
         match self.readdress(&request).await.map_err(|_| ApiError::Unknown)? {
             ReaddressReply { done: true, .. } => Ok(addresses),
             ReaddressReply { waiting_for, .. } if waiting_for.is_empty() => {

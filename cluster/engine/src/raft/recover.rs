@@ -1,5 +1,4 @@
-//! Opens what a process left on disk: checks that nothing of what was acknowledged is missing, and brings what only
-//! the journal has into sled.
+//! Recovers a store from disk: checks that nothing acknowledged is missing, and replays the journal into sled.
 
 use std::io;
 use std::path::Path;
@@ -18,27 +17,27 @@ use super::stored_snapshot::load_from;
 use super::types::{LogId, after};
 use super::vote_file::{Promise, VoteFile, VoteFileError};
 
-/// sled's page cache. Its default is a gigabyte; what is hot is in our own tail.
+/// The size of sled's page cache. Its default is a gigabyte, but the hot entries are in our own in-memory tail.
 pub(super) const CACHE_BYTES: u64 = 2 << 20;
 /// sled's folder, within the store's.
 pub(super) const SLED: &str = "sled";
 
-/// A store that was found in order.
+/// A store that was opened and passed its checks.
 pub struct Opened {
-    /// All that the log holds.
+    /// The database, which holds the whole log.
     pub db: Arc<dyn Database>,
-    /// What was promised.
+    /// The vote file.
     pub vote_file: VoteFile,
-    /// In a generation of its own.
+    /// The journal, in a new generation.
     pub journal: Journal,
-    /// The log as known without the disk.
+    /// The in-memory state of the log.
     pub memory: Memory,
-    /// As the vote file has it.
+    /// The contents of the vote file.
     pub promise: Promise,
 }
 
 impl Opened {
-    /// Opens the store in `folder`, or makes one. Blocks.
+    /// Opens or creates the store in `folder`. Blocks.
     pub fn open(
         world: &World,
         folder: &Path,
@@ -70,7 +69,8 @@ impl Opened {
         }
         let promise = |journal| Promise { vote: memory.vote, last: memory.last, journal };
         let io = |error| errors.io(error);
-        // The other file's generation is done with before it is overwritten; this one's is once it has a successor.
+        // The other file's generation is marked as done before it is overwritten. The newest one is marked
+        // once it has a successor.
         vote_file.save(promise(left.generation.saturating_sub(1))).map_err(io)?;
         let journal = Journal::go_on(disk, folder, left.generation, left.records, journal_bytes)
             .map_err(io)?;
@@ -80,7 +80,7 @@ impl Opened {
     }
 }
 
-/// Says of which node's folder an error speaks, and whether the folder can still be trusted.
+/// Builds errors that name the node and its folder, and say whether the folder can still be trusted.
 struct Errors<'a> {
     folder: &'a Path,
     place: u64,
@@ -99,7 +99,7 @@ impl Errors<'_> {
         StoreError::Newer { folder: self.folder.to_owned(), what }
     }
 
-    /// A disk that fails may work again; only what was read and makes no sense costs the node its folder.
+    /// Classifies an error. A failing disk may recover, so only invalid data makes the folder untrusted.
     fn unusable(&self, error: io::Error) -> StoreError {
         match error.kind() {
             io::ErrorKind::InvalidData => self.untrusted(error.to_string()),
@@ -109,7 +109,7 @@ impl Errors<'_> {
     }
 }
 
-/// Opens the vote file. In an empty folder it makes the file, and the journal before it.
+/// Opens the vote file. In an empty folder, this first creates the journal and then the vote file.
 fn open_vote_file(
     disk: &dyn Disk,
     db: &dyn Database,
@@ -120,14 +120,14 @@ fn open_vote_file(
     let io = |error| errors.io(error);
     let path = folder.join("vote");
     if !exists(disk, &path).map_err(io)? {
-        // The vote file is made last. Without it, sled may hold nothing yet.
+        // The vote file is created last, so without it sled must still be empty.
         if let Some(entry) = db.range(layout::all_keys()).next() {
             entry.map_err(|error| errors.unusable(error))?;
             return Err(errors.untrusted(format!("{} is missing", path.display())));
         }
         create(disk, folder, &path, journal_bytes).map_err(io)?;
     }
-    // An earlier start may have made the files and failed to sync their names.
+    // An earlier start may have created the files and failed to sync their directory entries.
     disk.sync_folder(folder).map_err(io)?;
     VoteFile::open(disk, &path).map_err(|error| match error {
         VoteFileError::Io(source) => errors.io(source),
@@ -136,7 +136,7 @@ fn open_vote_file(
     })
 }
 
-/// Gives sled what only the journal has, and checks what it holds then.
+/// Replays the journal into sled, and checks the result.
 fn bring_up_to_date(
     db: &dyn Database,
     left: &journal::Found,
@@ -150,20 +150,20 @@ fn bring_up_to_date(
     Ok(memory)
 }
 
-/// Makes the journal and the vote file, and makes them survive a power cut.
+/// Creates the journal and the vote file durably.
 fn create(disk: &dyn Disk, folder: &Path, vote: &Path, journal_bytes: usize) -> io::Result<()> {
     disk.sync_folder(folder)?;
     folder.parent().map_or(Ok(()), |above| disk.sync_folder(above))?;
     Journal::create(disk, folder, journal_bytes)?;
     disk.sync_folder(folder)?;
-    // It has its name once it is whole: an earlier start may have got no further than half of it.
+    // The file is renamed once it is complete, because a start may be interrupted halfway through writing it.
     let unfinished = vote.with_extension("new");
     VoteFile::create(disk, &unfinished)?;
     disk.rename(&unfinished, vote)?;
     disk.sync_folder(folder)
 }
 
-/// How far sled goes, at a glance.
+/// Reads the vote and the last log id from sled, without scanning the log.
 fn stands(db: &dyn Database) -> io::Result<Promise> {
     let last = db.range(layout::entry_keys(0..=u64::MAX)).next_back().transpose()?;
     let index = last.map(|(key, _)| layout::parse_entry_key(&key)).transpose()?;
@@ -175,14 +175,14 @@ fn stands(db: &dyn Database) -> io::Result<Promise> {
     Ok(Promise { vote: meta(db, layout::VOTE)?, last: last.max(purged), journal: 0 })
 }
 
-/// Tells sled what only the journal has.
+/// Writes the journal's steps to sled.
 fn replay(left: &journal::Found, db: &dyn Database) -> io::Result<()> {
     let mut batch = Pending::default();
     left.replay(|step| batch.step(&step, db))?;
     batch.apply(db)
 }
 
-/// What sled holds, checked for holes.
+/// Scans the log in sled, and checks it for gaps.
 fn recover(db: &dyn Database) -> io::Result<Memory> {
     let purged: Option<LogId> = meta(db, layout::PURGED)?;
     let mut memory = Memory::default();
@@ -190,7 +190,7 @@ fn recover(db: &dyn Database) -> io::Result<Memory> {
     memory.purged = purged;
     memory.last = purged;
     let mut expected = after(purged);
-    // What was purged may still be there: it is removed later than it is forgotten.
+    // Purged entries may still be present, because they are removed after the purge is recorded.
     for entry in walk(db, expected, u64::MAX) {
         let (entry, _) = entry?;
         let index = entry.log_id.index;
@@ -206,7 +206,7 @@ fn recover(db: &dyn Database) -> io::Result<Memory> {
     Ok(memory)
 }
 
-/// Checks that a whole snapshot has what was purged: it was durable first.
+/// Checks that an intact snapshot covers the purged entries. It was durable before they were purged.
 fn covers(db: &dyn Database, purged: Option<LogId>) -> io::Result<()> {
     let snapshot = load_from(db)?.and_then(|(meta, _)| meta.last_log_id);
     if snapshot < purged {
@@ -216,7 +216,7 @@ fn covers(db: &dyn Database, purged: Option<LogId>) -> io::Result<()> {
     Ok(())
 }
 
-/// A promise in words.
+/// Formats a promise for an error message.
 pub(super) fn describe(promise: &Promise) -> String {
     let vote = promise.vote.map_or("no vote".to_owned(), |vote| format!("vote {vote}"));
     let last = promise.last.map_or("no log entry".to_owned(), |last| format!("last entry {last}"));

@@ -1,8 +1,8 @@
-//! Opens a store again that an error of its disk has stalled.
+//! Reopens a store that a disk error has stalled.
 //!
-//! After a failed `fsync` the kernel may call pages clean that never reached the disk. They can still be read, and the next `fsync`
-//! succeeds without writing them. sled keeps its first error for ever. So nothing is simply tried again: sled is closed, every file is
-//! written anew with what it reads as and is synced, and then the store is checked and recovered as at a start.
+//! After a failed `fsync` the kernel may mark pages as clean that never reached the disk. They can still be read, and the next
+//! `fsync` succeeds without writing them. sled also keeps its first error forever. So nothing is simply retried: sled is closed,
+//! every file is read, rewritten and synced, and then the store is checked and recovered as at startup.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -23,34 +23,34 @@ use super::types::after;
 use super::vote_file::{Promise, VoteFile};
 use crate::disk::wait::Pauses;
 
-/// sled, and the way to the worker that writes it.
+/// The open database, and the queue of the worker that writes it.
 pub struct OpenDatabase {
-    /// For readers.
+    /// The database, for readers.
     pub db: Arc<dyn Database>,
-    /// To the checkpointer.
+    /// The checkpointer's queue.
     pub jobs: UnboundedSender<Job>,
 }
 
-/// What stays of a store when its files are opened again.
+/// The parts of a store that persist when its files are reopened.
 pub struct Files {
-    /// The machine.
+    /// The environment that the node runs in.
     pub world: World,
     /// The store's folder.
     pub folder: PathBuf,
     /// The `--id` of this node.
     pub place: u64,
-    /// How long the journal's files are made.
+    /// The preallocated size of the journal's files.
     pub journal_bytes: usize,
-    /// Gone while the store has stalled, and once it is closed.
+    /// The open database. It is `None` while the store is stalled, and after it is closed.
     pub open: ArcSwapOption<OpenDatabase>,
-    /// sled knows every entry of the log below this index.
+    /// Every log entry below this index has been written to sled.
     pub written: Arc<AtomicU64>,
     /// Whether the store works.
     pub fault: Arc<StoreFault>,
 }
 
 impl Files {
-    /// Starts a checkpointer, and lets readers at the database.
+    /// Starts a checkpointer, and makes the database available to readers.
     pub fn start(&self, db: Arc<dyn Database>, vote_file: VoteFile) -> io::Result<()> {
         let (jobs, todo) = unbounded_channel();
         let world = self.world.clone();
@@ -68,7 +68,7 @@ impl Files {
         open.as_ref().and_then(|open| open.jobs.send(job).ok()).ok_or_else(ended)
     }
 
-    /// Ends the checkpointer, and lets go of sled.
+    /// Stops the checkpointer and closes sled.
     pub async fn close(&self) {
         let Some(open) = self.open.swap(None) else { return };
         let (done, closed) = oneshot::channel();
@@ -76,11 +76,11 @@ impl Files {
             // An error means that the checkpointer has ended already.
             let _ = closed.await;
         }
-        // sled may panic when it is closed on a disk that fails. It is closed then, too.
+        // sled may panic when it is closed on a failing disk. It is closed in that case too.
         drop(self.world.blocking(move || drop(open)).await);
     }
 
-    /// Closes the files, and opens them again as soon as the disk works. They must hold what is `acknowledged`.
+    /// Closes the files, and reopens them as soon as the disk works. They must still hold everything in `acknowledged`.
     pub async fn reopen(&self, acknowledged: &Promise) -> Result<(Journal, Promise), StoreError> {
         self.close().await;
         let mut pauses = Pauses::new(&self.world, &self.folder);
@@ -108,14 +108,14 @@ impl Files {
             let promised = describe(acknowledged);
             return Err(StoreError::Behind { place, found, promised });
         }
-        // The journal may have had a cut that the last checkpointer never came to.
+        // The journal may have held a truncation that the previous checkpointer never processed.
         self.written.fetch_min(after(promise.last), Ordering::AcqRel);
         self.start(db, vote_file).map_err(io)?;
         Ok((journal, promise))
     }
 }
 
-/// Makes the disk hold what the files of a closed store read as.
+/// Rewrites the files of a closed store, so that the disk really holds what reading them returns.
 pub async fn rewrite(world: &World, folder: &Path) -> Result<(), StoreError> {
     let disk = world.disk.clone();
     let path = folder.to_owned();
@@ -133,7 +133,7 @@ fn rewrite_all(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
     jam_world::rewrite_files(disk, folder)
 }
 
-/// The error of whoever finds no checkpointer.
+/// Returns the error for a job whose checkpointer has ended.
 pub fn ended() -> io::Error {
     io::Error::other("the checkpointer has ended")
 }

@@ -14,7 +14,7 @@ use super::pace::{CALL_TIMEOUT, Pace};
 use super::type_config::TypeConfig;
 
 const INTERVAL: Duration = Duration::from_secs(5);
-/// While timeouts are stretched, so that they shrink soon after an overload.
+/// The interval while timeouts are stretched, so that they shrink soon after an overload.
 const STRETCHED_INTERVAL: Duration = Duration::from_millis(400);
 const INTERVAL_MIN: Duration = Duration::from_millis(100);
 /// Assumed for edges, which are not measured because they may be many.
@@ -39,7 +39,7 @@ impl<C: TypeConfig> Handle<C> {
         near + round_trip * 3
     }
 
-    /// Ends with Raft.
+    /// Measures the round trips to the other members, until Raft stops.
     pub(crate) async fn measure_round_trips(self: Arc<Self>) {
         let mut metrics = self.raft.server_metrics();
         loop {

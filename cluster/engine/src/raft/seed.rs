@@ -1,4 +1,4 @@
-//! Begins a log with a state that is not empty: that of a backup.
+//! Starts a log from the state in a backup.
 //!
 //! The state becomes a snapshot that stands for the log's first entry. Raft sends it to the other members as to any node that
 //! lacks what was purged.
@@ -13,7 +13,7 @@ use openraft::storage::RaftLogStorage;
 use super::store::Store;
 use super::types::{LogId, PeerNode, SnapshotMeta, StoredMembership, Vote};
 
-/// The term of that entry. Its founder has voted for itself in it, so every election is of a later one.
+/// The term of that entry. The founder votes for itself in it, so every election is in a later term.
 const TERM: u64 = 1;
 
 /// Writes an encoded state and the first members into a store that is pristine, before Raft starts on it. The store stays

@@ -1,4 +1,4 @@
-//! What the log, the snapshots and the state machine share of an open store.
+//! The parts of an open store that the log, the snapshots and the state machine share.
 
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -15,24 +15,24 @@ use super::reopen::Files;
 use super::types::{Entry, LogId};
 use super::writer::Op;
 
-/// The way to the workers, the database and what is in memory.
+/// The workers' queues, the database and the in-memory state.
 pub struct Shared {
-    /// The machine.
+    /// The environment that the node runs in.
     pub world: World,
     /// The database, and whether the store works.
     pub files: Arc<Files>,
-    /// To the writer.
+    /// The writer's queue.
     pub queue: UnboundedSender<Op>,
-    /// How far the log is committed, for the writer.
+    /// Passes the last committed log id to the writer.
     pub committed: watch::Sender<Option<LogId>>,
-    /// The log as known without the disk.
+    /// The in-memory state of the log.
     pub memory: Mutex<Memory>,
-    /// What is counted.
+    /// The store's metrics.
     pub figures: StoreFigures,
 }
 
 impl Shared {
-    /// Queues an operation. It waits there while the store has stalled.
+    /// Queues an operation. It stays queued while the store is stalled.
     pub fn send(&self, op: Op) -> io::Result<()> {
         if let Some(failure) = &self.files.fault.health().failure {
             return Err(io::Error::other(failure.clone()));
@@ -50,7 +50,7 @@ impl Shared {
         durable.await.map_err(|_| stopped())?
     }
 
-    /// Sets and removes keys that are not the log's, and waits until that is durable.
+    /// Sets and removes keys that do not belong to the log, and waits until that is durable.
     pub async fn put(&self, pairs: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> io::Result<()> {
         self.files.fault.check()?;
         let (done, durable) = oneshot::channel();
@@ -63,7 +63,7 @@ impl Shared {
         look(self.files.open.load_full().ok_or_else(stopped)?.db.as_ref())
     }
 
-    /// Reads entries from sled until `budget` bytes are read; says whether that cut it short. Blocks.
+    /// Reads entries from sled until `budget` bytes are read. Also returns whether the budget ended the read. Blocks.
     pub fn read_entries(
         &self,
         first: u64,
@@ -86,7 +86,7 @@ impl Shared {
     }
 }
 
-/// The error of whoever comes late.
+/// Returns the error for an operation on a closed store.
 pub fn stopped() -> io::Error {
     io::Error::other("the Raft store is closed")
 }

@@ -1,8 +1,8 @@
-//! Snapshots on disk: chunks under a new generation, then one pointer flipped.
+//! Stores snapshots on disk: the chunks are written under a new generation, and then one pointer is switched to it.
 //!
-//! A power cut leaves the old snapshot or the new one, never a mixture. Each group of chunks is a
-//! write of its own, so that the log goes on between them however large the state is. Loading
-//! never waits for a save: applying waits for a load.
+//! A power cut leaves the old snapshot or the new one, never a mixture. Each group of chunks is a separate write, so
+//! that log writes continue in between, however large the state is. A load never waits for a save, because applying
+//! entries waits for a load.
 
 use std::io;
 use std::sync::atomic::Ordering;
@@ -24,14 +24,14 @@ const CHUNKS_PER_WRITE: usize = 64;
 #[derive(Clone)]
 pub struct Snapshots {
     shared: Arc<Shared>,
-    /// One save at a time.
+    /// Allows one save at a time.
     saving: Arc<sync::Mutex<()>>,
-    /// What the one on disk covers, once that is known.
+    /// The metadata of the snapshot on disk, once it is known.
     current: Arc<Mutex<Option<SnapshotMeta>>>,
 }
 
 impl Snapshots {
-    /// The snapshots of an open store.
+    /// Returns the snapshots of an open store.
     pub fn new(shared: Arc<Shared>) -> Self {
         Self { shared, saving: Arc::default(), current: Arc::default() }
     }
@@ -40,8 +40,8 @@ impl Snapshots {
     /// covers may be purged.
     pub async fn save(&self, meta: SnapshotMeta, body: Bytes) -> io::Result<()> {
         let _saving = self.saving.lock().await;
-        // After a restart openraft installs the one that it just loaded. And one that was being built
-        // while a newer one was installed must not take its place: the log before that may be gone.
+        // After a restart, openraft installs the snapshot that it has just loaded. Also, a snapshot that was being built while a
+        // newer one was installed must not replace it, because the log before the newer one may be gone.
         let covered = self.lock_current().as_ref().map(|current| current.last_log_id);
         if covered.is_some_and(|covered| covered >= meta.last_log_id) {
             return Ok(());
@@ -61,13 +61,13 @@ impl Snapshots {
         fault.persevere(|| self.sweep(Some(generation))).await
     }
 
-    /// Writes the chunks of a new generation and flips the pointer. Answers the generation.
+    /// Writes the chunks of a new generation and switches the pointer to it. Returns the generation.
     async fn write(&self, bytes: &[u8], crc: u32) -> io::Result<u64> {
         let this = self.clone();
         let current = self.blocking(move || this.pointer()).await?;
-        // Around the end, past 0: only that it is another one than the current one matters.
+        // Wrapping around is fine, since the generation only has to differ from the current one.
         let generation = current.map_or(1, |pointer| pointer.generation.wrapping_add(1));
-        // What a save that was cut off left under this generation.
+        // Remove any chunks that an interrupted save left under this generation.
         self.sweep(current.map(|pointer| pointer.generation)).await?;
 
         let mut chunks: u32 = 0;
@@ -84,7 +84,7 @@ impl Snapshots {
         Ok(generation)
     }
 
-    /// The current snapshot.
+    /// Loads the current snapshot.
     pub async fn load(&self) -> io::Result<Option<(SnapshotMeta, Bytes)>> {
         let load = || {
             let shared = self.shared.clone();
@@ -92,7 +92,7 @@ impl Snapshots {
         };
         let loaded = self.shared.files.fault.persevere(load).await?;
         if let Some((meta, body)) = &loaded {
-            // A save that ended meanwhile knows better.
+            // A save that finished in the meantime takes precedence.
             self.lock_current().get_or_insert_with(|| {
                 self.shared.figures.snapshot_bytes.store(body.len() as u64, Ordering::Relaxed);
                 meta.clone()
@@ -140,7 +140,7 @@ impl Snapshots {
         self.shared.put(pairs).await
     }
 
-    /// Does what takes long where it holds up nothing else.
+    /// Runs slow work on a thread that may block.
     pub async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> io::Result<T> + Send + 'static,

@@ -8,14 +8,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::{OwnedRwLockReadGuard, OwnedRwLockWriteGuard, RwLock};
 
-/// For each set of holders, the last log index at which this process committed a song on their word.
+/// For each set of holders, the last log index at which this process committed a song that they reported holding.
 type Commits = Mutex<BTreeMap<BTreeSet<u64>, u64>>;
 
 /// Orders commits of songs and changes of voters at the leader.
 #[derive(Debug, Default)]
 pub(crate) struct SongFence(Arc<RwLock<Commits>>);
 
-/// Held from before the holders of a song are counted until its log entry is applied.
+/// A guard that is held from before the holders of a song are counted until its log entry is applied.
 pub(crate) struct Passage {
     commits: OwnedRwLockReadGuard<Commits>,
     holders: BTreeSet<u64>,
@@ -28,7 +28,7 @@ impl SongFence {
     }
 
     /// Holds back new songs until the guard is dropped. Each report is a Raft id, and the log index at which that node held all
-    /// essential songs. `None`: one of them may lack a later song, and has to report again.
+    /// essential songs. Returns `None` if one of them may lack a later song, and so has to report again.
     pub(crate) async fn close(
         &self,
         reports: &[(u64, u64)],

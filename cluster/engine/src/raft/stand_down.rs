@@ -1,7 +1,8 @@
-//! A leader that hands over while its log has stalled.
+//! Handles a leader that transfers leadership while its log is stalled.
 //!
-//! Its heir is elected within its lease. Raft would end the lease when it hears of that, but first it has to store the heir's vote, and
-//! until then it reports nothing new. So such a leader counts itself out for the rest of its term.
+//! Its successor is elected within its lease. Raft would end the lease on learning that, but it first has to
+//! store the successor's vote, and reports nothing new until then. So such a leader stops regarding itself as
+//! the leader for the rest of its term.
 
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -14,7 +15,7 @@ use super::status::GroupStatus;
 use super::type_config::TypeConfig;
 
 impl<C: TypeConfig> Handle<C> {
-    /// Where the group stands, by what Raft has reported.
+    /// Returns the group's status, based on Raft's metrics.
     pub fn status(&self, metrics: &RaftMetrics<C>) -> GroupStatus {
         self.corrected(status(metrics, self.timing.lease()), metrics)
     }
@@ -43,7 +44,7 @@ impl<C: TypeConfig> Handle<C> {
             && self.pace().has_lease(metrics.id, term, voters, now)
     }
 
-    /// Whether this node, which was elected for `term`, leads no more.
+    /// Returns whether this node, which was elected for `term`, has stopped leading.
     pub(super) fn has_stood_down(&self, term: u64) -> bool {
         if self.transfers.was_announced_in(term) && self.store.stall().is_some() {
             self.stood_down_in.fetch_max(term, Relaxed);

@@ -1,17 +1,17 @@
-//! Where a group stands, and who is in it.
+//! The status of a group and its members.
 
 use super::addresses::Addresses;
 
-/// Where the group stands, for status and metrics.
+/// The state of the group as this node sees it, for status reports and metrics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupStatus {
-    /// This node's id.
+    /// This node's Raft id.
     pub id: u64,
     /// The current term.
     pub term: u64,
     /// The leader that this node knows.
     pub leader: Option<u64>,
-    /// This node leads, and a majority answered within the lease.
+    /// Whether this node leads, and a majority responded within the lease.
     pub leads_with_lease: bool,
     /// Last log index known to be committed here.
     pub committed: u64,
@@ -28,17 +28,17 @@ pub struct GroupStatus {
 /// A member of the group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
-    /// Its node id.
+    /// Its Raft id.
     pub id: u64,
-    /// `--id` of its jamd.
+    /// The `--id` of its jamd.
     pub place: u64,
-    /// Where it is reached.
+    /// Its addresses.
     pub addresses: Addresses,
     /// Whether it votes.
     pub voter: bool,
-    /// On the leader: the last log index known to be stored there.
+    /// The last log index known to be stored on the member. Only the leader knows it.
     pub matched: Option<u64>,
-    /// On the leader: answered within the last second.
+    /// Whether the member responded within the last second. Only the leader knows it.
     pub alive: Option<bool>,
 }
 
@@ -49,15 +49,15 @@ impl Member {
     }
 }
 
-/// How far a node's log goes, and how much it holds.
+/// The end and the size of a node's log.
 #[derive(Clone, Copy, Debug)]
 pub struct LogExtent {
     /// The term of its last entry.
     pub last_term: u64,
     /// The index of its last entry.
     pub last_index: u64,
-    /// Entries that were not purged.
+    /// The number of entries that were not purged.
     pub entries: u64,
-    /// The size of the current snapshot; 0: there is none.
+    /// The size of the current snapshot, or 0 if there is none.
     pub snapshot_bytes: u64,
 }

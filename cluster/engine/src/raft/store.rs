@@ -31,7 +31,7 @@ pub struct Store {
 }
 
 impl Store {
-    /// Opens the store in `folder`, or makes one, with journal files of `journal_bytes`. Needs tokio's runtime.
+    /// Opens or creates the store in `folder`, with journal files of `journal_bytes`. Needs tokio's runtime.
     pub async fn open(
         world: &World,
         folder: &Path,
@@ -69,7 +69,7 @@ impl Store {
         Ok(Self { shared: Arc::new(shared) })
     }
 
-    /// The term of the last vote that is durable; 0: none.
+    /// Returns the term of the last durable vote, or 0 if there is none.
     pub fn term(&self) -> u64 {
         lock(&self.shared.memory).vote.map_or(0, |vote| vote.leader_id.term)
     }
@@ -80,7 +80,7 @@ impl Store {
         memory.vote.is_none() && memory.last.is_none()
     }
 
-    /// How far the log goes, and how much it holds.
+    /// Returns the end and the size of the log.
     pub(crate) fn extent(&self) -> LogExtent {
         let memory = lock(&self.shared.memory);
         LogExtent {
@@ -91,7 +91,7 @@ impl Store {
         }
     }
 
-    /// What it counts.
+    /// Returns the store's metrics.
     pub(crate) fn figures(&self) -> &StoreFigures {
         &self.shared.figures
     }
@@ -106,27 +106,27 @@ impl Store {
         Snapshots::new(self.shared.clone())
     }
 
-    /// Whether it works, and each change of that.
+    /// Subscribes to the store's health.
     pub fn health(&self) -> watch::Receiver<Health> {
         self.shared.files.fault.subscribe()
     }
 
-    /// The error of the disk for which it acknowledges nothing, until the disk works again.
+    /// Returns the disk error that has stalled the store, if any. Nothing is acknowledged until the disk works again.
     pub fn stall(&self) -> Option<String> {
         self.shared.files.fault.health().stall.clone()
     }
 
-    /// Why it will never acknowledge anything again, once that is so.
+    /// Returns why the store has failed permanently, if it has.
     pub fn failure(&self) -> Option<String> {
         self.shared.files.fault.health().failure.clone()
     }
 
-    /// Whoever waits for a disk that does not work gets an error from now on. Raft can't stop before.
+    /// Makes all waits for a failing disk return an error from now on. Raft can't stop until they do.
     pub fn stop_waiting(&self) {
         self.shared.files.fault.stop_waiting();
     }
 
-    /// Writes what waits and lets go of the files.
+    /// Writes the queued operations and closes the files.
     pub async fn close(&self) -> io::Result<()> {
         self.stop_waiting();
         let (done, closed) = oneshot::channel();

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 /// Why a store can't be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// What is on disk is older than what this node promised others.
+    /// The log on disk is older than what this node has acknowledged to others.
     #[error(
         "the log on disk is older than what this node has acknowledged ({found}, and it promised {promised}): the disk \
          has lost data. Move the data folder away, run `jam --servers … cluster replace {place}` against the other \
@@ -20,7 +20,7 @@ pub enum StoreError {
         /// What the vote file says.
         promised: String,
     },
-    /// A file that says what was promised is gone or unreadable.
+    /// A file that records this node's votes and acknowledgments is missing or unreadable.
     #[error(
         "what this node has promised can't be read ({why}), so its log can't be trusted. Move the data folder away, run \
          `jam --servers … cluster replace {place}` against the other nodes, and start jamd again with an empty folder"
@@ -31,7 +31,7 @@ pub enum StoreError {
         /// What is wrong.
         why: String,
     },
-    /// A newer build wrote it.
+    /// A newer build wrote the store.
     #[error(
         "the Raft store in {folder} was written by a newer build ({what}). Nothing is lost: install the build that the \
          other nodes run, and start it again on this folder"
@@ -42,7 +42,7 @@ pub enum StoreError {
         /// What this build can't read.
         what: String,
     },
-    /// The term of the last vote is so high that there is hardly one behind it.
+    /// The term of the last vote is so high that hardly any term can follow it.
     #[error(
         "the last vote of this node is of term {term}, which no election reaches: a forged message set it, and no term can \
          follow it. Move the data folder away, run `jam --servers … cluster replace {place}` against the other nodes, and \
@@ -54,12 +54,12 @@ pub enum StoreError {
         /// The term.
         term: u64,
     },
-    /// The operating system said no.
+    /// An I/O operation failed.
     #[error("can't open the Raft store in {folder}: {source}")]
     Io {
         /// The folder.
         folder: PathBuf,
-        /// What the operating system said.
+        /// The operating system's error.
         source: io::Error,
     },
 }

@@ -31,7 +31,7 @@ impl Format for Pointer {
     }
 }
 
-/// A snapshot as its chunks hold it.
+/// The value that is encoded in a snapshot's chunks.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Stored {
     #[serde(with = "format")]
@@ -39,10 +39,10 @@ pub(super) struct Stored {
     pub body: Bytes,
 }
 
-/// The current snapshot in a database.
+/// Loads the current snapshot from a database.
 ///
-/// A save may flip the pointer and sweep the chunks that are being read: then the next ones are
-/// there, whole. Only chunks that are current before and after they were read can be damaged.
+/// A concurrent save may switch the pointer and remove the chunks that are being read. The new chunks are complete by then, so
+/// the read is retried. Chunks count as damaged only if they were current both before and after the read.
 pub fn load_from(db: &dyn Database) -> io::Result<Option<(SnapshotMeta, Bytes)>> {
     let mut current = pointer(db)?;
     while let Some(reading) = current {
@@ -56,7 +56,7 @@ pub fn load_from(db: &dyn Database) -> io::Result<Option<(SnapshotMeta, Bytes)>>
 }
 
 fn read(db: &dyn Database, pointer: Pointer) -> io::Result<(SnapshotMeta, Bytes)> {
-    // How many chunks there are is told by the pointer, which has no checksum: no room is made on its word.
+    // The number of chunks comes from the pointer, which has no checksum, so it is not trusted for preallocation.
     let mut bytes = Vec::new();
     for chunk in 0..pointer.chunks {
         let value = db.get(&layout::chunk_key(pointer.generation, chunk))?;
@@ -90,7 +90,7 @@ mod tests {
         let folder = tempfile::tempdir()?;
         let db = World::real().disk.database(folder.path(), 1 << 20)?;
         assert!(load_from(db.as_ref())?.is_none());
-        // 25 TB, by its word.
+        // This pointer claims 25 TB.
         let pointer = Pointer { generation: 1, chunks: u32::MAX, crc: 0 };
         db.apply(vec![(layout::SNAPSHOT.to_vec(), Some(encode(&pointer)?))])?;
         let error = load_from(db.as_ref()).err().map(|error| error.kind());

@@ -14,7 +14,8 @@ pub(super) struct Ticks {
 }
 
 impl Ticks {
-    /// Pauses or resumes the timer, and returns when to call again. No election is due before the configured lease has ended.
+    /// Pauses or resumes the timer, and returns the time until the next call. No election is due before the
+    /// configured lease ends.
     pub fn adjust(&mut self, handle: &PacedHandle, leads: bool) -> Duration {
         let now = Instant::now();
         let lease = handle.timing.lease();

@@ -1,7 +1,7 @@
-//! Which candidate the leader has asked to take over.
+//! Tracks which candidate the leader has asked to take over.
 //!
-//! A vote request that says of itself that it is part of such a transfer goes around the leader's lease in openraft. That is
-//! right only if the leader asked for it: it tells all voters whom it hands over to, and a voter remembers that here.
+//! In openraft, a vote request that claims to be part of such a transfer bypasses the leader's lease. That is safe only if the
+//! leader asked for it. So the leader announces its successor to all voters, and each voter records that here.
 
 use std::time::Duration;
 
@@ -22,13 +22,13 @@ struct Transfer {
 }
 
 impl Transfers {
-    /// The leader hands over to the node `to`. The caller knows that this is its leader. It holds for `lasts`: a leader
-    /// whose transfer failed leads on.
+    /// Records that the leader is transferring leadership to the node `to`. The caller must have checked that this is its leader.
+    /// The record expires after `lasts`, because a leader whose transfer failed continues to lead.
     pub fn announce(&self, leader: Vote, to: u64, lasts: Duration) {
         self.0.send_replace(Some(Transfer { leader, to, until: Instant::now() + lasts }));
     }
 
-    /// Whether the leader of this term has asked anybody.
+    /// Returns whether the leader of this term has announced any transfer.
     pub fn was_announced_in(&self, term: u64) -> bool {
         self.0.borrow().is_some_and(|transfer| transfer.leader.leader_id.term == term)
     }
@@ -38,8 +38,8 @@ impl Transfers {
         self.0.borrow().is_some_and(|it| it.leader.leader_id.term == term && now < it.until)
     }
 
-    /// Whether the leader asked this candidate. The leader tells all voters at the same time, so the candidate may be heard
-    /// first: then this waits for so long.
+    /// Returns whether the leader named this candidate. The leader notifies all voters at the same time, so the candidate's
+    /// request may arrive first. This waits up to `wait` for that case.
     pub async fn is_announced(&self, candidate: &Vote, wait: Duration) -> bool {
         let term = candidate.leader_id.term;
         let node = candidate.leader_id.voted_for;

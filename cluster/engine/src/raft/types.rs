@@ -1,4 +1,4 @@
-//! What openraft is told about our types.
+//! Jam's type configuration for openraft.
 
 use std::fmt;
 
@@ -33,13 +33,12 @@ pub type SnapshotMeta = openraft::type_config::alias::SnapshotMetaOf<Types>;
 /// A snapshot: what it covers and its bytes.
 pub type Snapshot = openraft::type_config::alias::SnapshotOf<Types, Bytes>;
 
-/// The index behind a log id; the first one behind none.
+/// Returns the index that follows a log id, or 0 for `None`.
 pub fn after(last: Option<LogId>) -> u64 {
     last.map_or(0, |last| last.index.saturating_add(1))
 }
 
-/// An encoded [`LogBatch`]. Encoded once, where it is proposed; the log, the network and the
-/// disk pass the bytes on.
+/// An encoded [`LogBatch`]. It is encoded once, where it is proposed, and the log, the network and the disk pass the bytes on.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal(Bytes);
 
@@ -59,7 +58,7 @@ impl Proposal {
         self.0.len()
     }
 
-    /// The entries. An error means that another version wrote it, or a bug.
+    /// Decodes the entries. An error means that another version wrote them, or a bug.
     pub fn decode(&self) -> Result<Vec<LogEntry>, prost::DecodeError> {
         LogBatch::decode(self.0.clone()).map(|batch| batch.entries)
     }
@@ -77,17 +76,17 @@ impl fmt::Display for Proposal {
     }
 }
 
-/// What an applied proposal answers, entry by entry; nothing for Raft's own.
+/// The outcomes of an applied proposal, one for each of its entries. It is empty for Raft's own entries.
 #[derive(Clone, Debug, Default)]
 pub struct Answer(pub Vec<Outcome>);
 
-/// What the membership knows of a node.
+/// A node's record in the membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerNode {
-    /// Where it is reached.
+    /// Its addresses.
     pub addresses: Addresses,
     /// The `--id` of its jamd.
     pub place: u64,
-    /// The data folder that holds its log. Another folder is another node, whatever it says.
+    /// The incarnation of the data folder that holds its log. A node with another folder is another node, whatever id it claims.
     pub incarnation: [u8; 16],
 }

@@ -1,8 +1,8 @@
-//! Finishes a change of the members that an earlier leader began, and takes out those whose places the log has vacated.
+//! Finishes a membership change that an earlier leader began, and removes members whose `--id` the log has marked as vacant.
 //!
-//! A change takes two entries: a joint membership, of the old voters and the new ones, and then the new ones alone. A leader
-//! that is lost in between leaves the joint membership, in which the old voters still count: with one of them gone for good,
-//! the cluster stands one more loss less. Nobody asks for the change again, since the new node votes already.
+//! A change takes two entries: a joint membership of the old and the new voters, and then the new voters alone. A leader that is
+//! lost in between leaves the joint membership, in which the old voters still count. If one of them is gone permanently, the
+//! cluster tolerates one failure fewer. Nobody requests the change again, since the new node already votes.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
@@ -23,11 +23,11 @@ use crate::task::poll;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl<C: TypeConfig> Handle<C> {
-    /// Takes the members at vacant places out of the membership. Only the leader can.
+    /// Removes the members whose `--id` is vacant from the membership. Only the leader can do this.
     pub async fn finish_removals(self: &Arc<Self>) -> Result<(), Status> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
         let is_vacant = |place| self.state.read().shard.replacement(place) == Some(VACANT);
-        // Where voters are demoted to learners, so is one that was replaced.
+        // If outgoing voters are demoted to learners, so is a voter that was replaced.
         let retains = self.state.read().shard.grows_by_tokens();
         let is_replaced = |id: u64, place| {
             retains && self.voter_at(place) > Some(id) && membership.voter_ids().all(|it| it != id)
@@ -49,7 +49,8 @@ impl<C: TypeConfig> Handle<C> {
         Ok(())
     }
 
-    /// The new voters of a joint membership that is committed, and the log id of its entry. Nothing while another node leads.
+    /// If a joint membership is committed, returns the log id of its entry and the new voters. Returns `None`
+    /// unless this node leads.
     fn unfinished(&self) -> Option<(LogId, BTreeSet<u64>)> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -61,7 +62,7 @@ impl<C: TypeConfig> Handle<C> {
     }
 }
 
-/// Runs for as long as the node does.
+/// Finishes interrupted changes and pending removals, for as long as the node runs.
 pub async fn finish_changes(handle: Weak<PacedHandle>) {
     let mut seen = None;
     while let Some(handle) = handle.upgrade() {

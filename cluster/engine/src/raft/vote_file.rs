@@ -1,13 +1,11 @@
-//! The small file beside sled that says how far this node's promises went, as of the last
-//! checkpoint; the journal says what came after it.
+//! The small file beside sled that records this node's vote and last log id as of the last checkpoint. The journal
+//! holds what came after it.
 //!
-//! sled silently drops the end of its log when a byte in the middle has flipped, and comes back
-//! as an older, consistent database. A node that forgot a vote or an entry that it acknowledged
-//! would break Raft's promise without knowing it. So vote and last log id are written here too,
-//! after sled has them: a sled that is behind this file has lost something.
+//! If a byte in the middle of sled's log has flipped, sled silently drops the rest and opens as an older, consistent database. A
+//! node that forgot a vote or an acknowledged entry would unknowingly break Raft's guarantees. So the vote and the last log id
+//! are also written here, after sled has them. If sled is behind this file, it has lost data.
 //!
-//! Two slots are written in turn, each in a sector of its own and with a checksum, so that a torn
-//! write leaves the other one.
+//! Two slots are written in turn, each in its own sector and with a checksum, so that a torn write leaves the other one intact.
 
 use std::io;
 use std::path::Path;
@@ -19,28 +17,28 @@ use serde::{Deserialize, Serialize};
 use super::format;
 use super::types::{LogId, Vote};
 
-/// A slot per 4 KiB: the largest sector that disks write as one.
+/// Each slot takes 4 KiB, the largest sector that disks write as a unit.
 const SLOT_BYTES: usize = 4096;
 const MAGIC: [u8; 4] = *b"jamv";
-/// Magic, checksum, length.
+/// The size of a slot's header: magic, checksum and length.
 const HEADER_BYTES: usize = 12;
 
-/// How far the promises of this node go.
+/// The state that this node has acknowledged to others, and must never lose.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Promise {
-    /// The last vote it gave, term included.
+    /// The last vote that it cast, with its term.
     #[serde(with = "format")]
     pub vote: Option<Vote>,
     /// The last log entry it stored.
     #[serde(with = "format")]
     pub last: Option<LogId>,
-    /// All that the journal held up to this generation is in sled.
+    /// The last generation of the journal whose contents are all in sled.
     pub journal: u64,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Slot {
-    /// Counts writes; the higher one is the newer.
+    /// Counts the writes. The slot with the higher number is the newer one.
     sequence: u64,
     promise: Promise,
 }
@@ -59,27 +57,27 @@ pub enum VoteFileError {
     /// Reading or writing failed.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// A slot is whole, and can't be read: a newer build wrote it.
+    /// A slot is intact but can't be decoded, so a newer build wrote it.
     #[error("it has a format that is not known")]
     Newer,
-    /// Neither slot is whole.
+    /// Neither slot is intact.
     #[error("both of its slots are damaged")]
     Damaged,
 }
 
 impl VoteFile {
-    /// Makes a new file that promises nothing. The caller syncs the folder.
+    /// Creates a file with an empty promise. The caller must sync the folder.
     pub fn create(disk: &dyn Disk, path: &Path) -> io::Result<Self> {
         let file = disk.open(path, Open::Anew)?;
         let mut made = Self { file, sequence: 0, promise: Promise::default() };
-        // Both slots: from here on the file never grows, so that a write needs no new metadata.
+        // Both slots are written, so that the file never grows again and a write needs no metadata update.
         made.write(Promise::default())?;
         made.write(Promise::default())?;
         made.file.sync_all()?;
         Ok(made)
     }
 
-    /// Opens a file that was made before.
+    /// Opens an existing file.
     pub fn open(disk: &dyn Disk, path: &Path) -> Result<Self, VoteFileError> {
         let bytes = disk.read(path)?;
         let slots = [0, 1].map(|slot| bytes.get(slot * SLOT_BYTES..).and_then(whole_body));
@@ -98,12 +96,12 @@ impl VoteFile {
         Ok(Self { file, sequence: newest.sequence, promise: newest.promise })
     }
 
-    /// What the file says.
+    /// Returns the current promise.
     pub fn promise(&self) -> &Promise {
         &self.promise
     }
 
-    /// Writes and syncs a promise. Does nothing if it is the one that stands.
+    /// Writes and syncs a promise. Does nothing if it equals the current one.
     pub fn save(&mut self, promise: Promise) -> io::Result<()> {
         if promise == self.promise {
             return Ok(());
@@ -130,7 +128,7 @@ impl VoteFile {
     }
 }
 
-/// The body of a slot whose checksum is right.
+/// Returns the body of a slot, if its checksum is correct.
 fn whole_body(bytes: &[u8]) -> Option<&[u8]> {
     let word = |at: usize| bytes.get(at..at + 4)?.try_into().ok().map(u32::from_le_bytes);
     let length = word(8)? as usize;

@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// In memory only.
+/// Addresses that were learned outside the log. They are kept in memory only.
 #[derive(Debug, Default)]
 pub struct Whereabouts(Mutex<Known>);
 
 #[derive(Debug, Default)]
 pub struct Known {
-    /// Where nodes reach this one now.
+    /// The current peer address of this node.
     pub own: Option<String>,
-    /// From mDNS or a join token. Anybody may be there, so this node only says there where it is.
+    /// Addresses from mDNS or a join token. Anyone may be listening there, so this node only announces its own address to them.
     pub hints: BTreeSet<String>,
-    /// By node id: where a caller with that node's certificate said that it is.
+    /// By `--id`, the address that a caller with that node's certificate claimed to have.
     pub claims: BTreeMap<u64, String>,
 }
 

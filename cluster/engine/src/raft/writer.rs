@@ -1,12 +1,11 @@
-//! The one worker that writes the log.
+//! The single worker that writes the log.
 //!
-//! It drains what waits into one record of the journal, makes that durable with one write and one
-//! `fdatasync`, and only then completes the callbacks. sled hears of it from the checkpointer, which
-//! nobody waits for.
+//! It drains the queued operations into one journal record, makes that durable with one write and one `fdatasync`, and only then
+//! completes the callbacks. The checkpointer copies the changes into sled in the background.
 //!
-//! One worker, since a group commit is what makes many writers cheap.
+//! There is only one worker, because group commit is what makes many concurrent writes cheap.
 //!
-//! When the store has stalled, this worker opens it again. The callbacks wait meanwhile, so Raft sees a disk that is slow.
+//! When the store has stalled, this worker reopens it. The callbacks wait meanwhile, so Raft just sees a slow disk.
 
 mod inbox;
 
@@ -29,10 +28,10 @@ use super::reopen::{Files, ended};
 use super::types::LogId;
 use super::vote_file::Promise;
 
-/// With nothing to write for this long, the journal's last record is sealed, and sled hears of all.
+/// After this long without a write, the journal's last record is sealed, and the whole backlog is sent to sled.
 const IDLE_AFTER: Duration = Duration::from_millis(20);
-/// sled hears of changes once they have so many bytes, or are so old: one by one they would cost it a
-/// multiple.
+/// The backlog is sent to sled once it reaches this size or the age below. Writing changes one by one would cost
+/// several times as much.
 const UNTOLD_BYTES_MAX: usize = 256 << 10;
 const UNTOLD_AGE_MAX: Duration = Duration::from_millis(250);
 
@@ -45,7 +44,7 @@ impl Waiting {
     fn complete(self, result: io::Result<()>) {
         match self {
             Self::Append(callback) => callback(result),
-            // Whoever asked may have gone; what is durable stays so.
+            // The caller may be gone, which does not affect the write.
             Self::Other(done) => drop(done.send(result)),
         }
     }
@@ -54,19 +53,19 @@ impl Waiting {
 /// The worker's own state.
 pub struct Writer {
     files: Arc<Files>,
-    /// What makes a write durable.
+    /// The journal, which makes writes durable.
     journal: Journal,
-    /// What the journal has made durable, and the next checkpoint will promise.
+    /// What the journal has made durable, which the next checkpoint will record in the vote file.
     promise: Promise,
-    /// Of the generation before this one.
+    /// Signals that the checkpoint of the previous generation is done.
     checkpoint: Option<Receiver<()>>,
-    /// What sled has not heard of yet.
+    /// The changes that have not been sent to sled yet.
     untold: Untold,
-    /// Counts how long those wait who are told that something is durable.
+    /// The duration of those syncs that a caller waits for.
     syncs: Histogram,
 }
 
-/// What is written at once.
+/// The operations that are written together.
 #[derive(Default)]
 struct Batch {
     changes: Vec<Change>,
@@ -103,7 +102,7 @@ impl Batch {
     }
 }
 
-/// The last log id that the cuts among some changes leave, if there is a cut.
+/// If `changes` contain truncations, returns the lowest last log id that they leave.
 fn left_by_cuts(changes: &[Change]) -> Option<Option<LogId>> {
     let cuts = changes.iter().filter_map(|change| match change {
         Change::Truncate { last, .. } => Some(*last),
@@ -112,7 +111,7 @@ fn left_by_cuts(changes: &[Change]) -> Option<Option<LogId>> {
     cuts.min()
 }
 
-/// Changes that wait for others, to be told together.
+/// Changes that are collected to be sent to sled together.
 #[derive(Default)]
 struct Untold {
     changes: Vec<Change>,
@@ -138,7 +137,7 @@ impl Untold {
 }
 
 impl Writer {
-    /// Goes on in a journal that holds what `promise` says.
+    /// Creates a writer that continues a journal whose durable state is `promise`.
     pub fn new(files: Arc<Files>, journal: Journal, promise: Promise, syncs: Histogram) -> Self {
         Self { files, journal, promise, checkpoint: None, untold: Untold::default(), syncs }
     }
@@ -160,14 +159,14 @@ impl Writer {
                 }
                 _ = health.changed() => continue,
                 () = sleep(IDLE_AFTER), if busy => true,
-                // A busy writer finds each commit soon enough, and is not woken for it.
+                // A busy writer picks up each commit soon enough, so it is not woken for one.
                 Ok(()) = inbox.commits.changed(), if !busy => {
                     inbox.commits.mark_changed();
                     false
                 }
             };
             pace(&self.files.world).await;
-            // What came meanwhile is written with it.
+            // Operations that arrived in the meantime join the batch.
             inbox.take(&mut ops);
             if let Some(done) = self.write(ops).await {
                 return self.close(done).await;
@@ -184,13 +183,13 @@ impl Writer {
             self.files.fault.latch(&settled);
         }
         let result = self.files.fault.check();
-        // All files are let go of before saying so: the folder may be opened again at once.
+        // All files are closed before the reply, because the folder may be reopened at once.
         self.files.close().await;
         drop(self);
         drop(done.send(result));
     }
 
-    /// If the store has stalled, returns once it was opened again or never will be. `unsure` may or may not be on the disk.
+    /// If the store is stalled, returns once it has been reopened or never will be. `unsure` may or may not be on disk.
     async fn resume(&mut self, unsure: &[Change]) {
         let files = &self.files;
         if !files.fault.health().may_resume() {
@@ -214,7 +213,7 @@ impl Writer {
         }
     }
 
-    /// After an error nothing is written until the store was opened again.
+    /// Runs `work` and records its error. After an error nothing is written until the store has been reopened.
     fn attempt(&mut self, work: impl FnOnce(&mut Self) -> io::Result<()>) {
         if self.files.fault.check().is_ok() {
             let result = work(self);
@@ -222,13 +221,13 @@ impl Writer {
         }
     }
 
-    /// Brings all of the journal into sled.
+    /// Checkpoints the whole journal into sled.
     async fn settle_all(&mut self) -> io::Result<()> {
         self.next_generation().await?;
         self.await_checkpoint().await
     }
 
-    /// Uses a pause.
+    /// Uses idle time to seal the journal and send the backlog to sled.
     fn tidy(&mut self) -> io::Result<()> {
         if self.journal.is_unsealed() {
             self.journal.seal()?;
@@ -241,7 +240,7 @@ impl Writer {
         if untold.changes.is_empty() { Ok(()) } else { self.files.send(Job::Log(untold.changes)) }
     }
 
-    /// Writes a batch, and says so; returns who waits for the end.
+    /// Writes a batch and completes its callbacks. Returns the reply channel of an [`Op::Close`] in it, if any.
     async fn write(&mut self, ops: Vec<Op>) -> Option<Done> {
         let mut batch = Batch::default();
         for op in ops {
@@ -260,9 +259,9 @@ impl Writer {
         closing
     }
 
-    /// Fails only if the store will never work again.
+    /// Writes changes, retrying after stalls. Fails only if the store will never work again.
     async fn make_durable(&mut self, changes: Vec<Change>) -> Result<(), String> {
-        // A batch that is on the disk already leaves the same log when it is written again.
+        // Rewriting a batch that is already on disk leaves the same log.
         while let Err(error) = self.record(&changes).await {
             self.outlast(error, &changes).await?;
         }
@@ -279,7 +278,7 @@ impl Writer {
         self.files.fault.latch(&Err(error));
         self.resume(unsure).await;
         let may_resume = self.files.fault.health().may_resume();
-        // It may have stalled again already: the next attempt finds that.
+        // The store may have stalled again already, which the next attempt will detect.
         if may_resume {
             Ok(())
         } else {
@@ -306,18 +305,18 @@ impl Writer {
         Ok(())
     }
 
-    /// Once a cut is answered, new entries take the place of the old: sled may not be read for those
-    /// then, so it must have heard of the cut.
+    /// Waits until sled has applied a truncation. Once that is acknowledged, new entries replace the old ones, which must no
+    /// longer be readable from sled.
     async fn settle_cut(&mut self) -> io::Result<()> {
         self.tell_sled()?;
         let (done, settled) = oneshot::channel();
         self.files.send(Job::Barrier { done })?;
         self.wait(settled).await?;
-        // The checkpointer passes over what it is told after an error.
+        // The checkpointer skips its jobs after an error.
         self.files.fault.check()
     }
 
-    /// A change is durable.
+    /// Records a durable change in the promise and the backlog.
     fn note(&mut self, change: Change) {
         match &change {
             Change::Append(id, _) => self.promise.last = Some(*id),
@@ -329,7 +328,7 @@ impl Writer {
         self.untold.add(change);
     }
 
-    /// The next generation begins, and this one is made durable in sled.
+    /// Begins the next generation, and starts the checkpoint that makes the current one durable in sled.
     async fn next_generation(&mut self) -> io::Result<()> {
         self.tell_sled()?;
         self.await_checkpoint().await?;

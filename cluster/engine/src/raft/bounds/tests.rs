@@ -10,7 +10,7 @@ fn at(term: u64, index: u64) -> LogId {
     LogId::new(term.into(), index)
 }
 
-/// Node 2 calls a node that knows of term 7, with 50 entries committed.
+/// Node 2 calls a node that is in term 7.
 const BOUNDS: Bounds = Bounds { from: 2, own_term: 7, committed: None };
 
 fn append(vote: Vote, prev: Option<LogId>, ids: &[LogId]) -> AppendEntriesRequest<Types> {
@@ -37,7 +37,7 @@ fn a_vote_is_its_senders_own() {
     let hands_over = |vote| BOUNDS.transfer(&TransferLeaderRequest::new(vote, 3, Some(at(7, 9))));
     assert_eq!(hands_over(Vote::new_committed(7, 2)), Ok(()));
     assert!(hands_over(Vote::new_committed(7, 1)).is_err());
-    // A candidate leads nobody, and a leader asks nobody for a vote.
+    // A candidate sends no leader's messages, and a leader requests no votes.
     assert!(is_contradiction(asks(Vote::new_committed(8, 2))));
     assert!(is_contradiction(hands_over(Vote::new(7, 2))));
     assert!(is_contradiction(BOUNDS.append(&append(Vote::new(7, 2), None, &[]))));
@@ -50,7 +50,7 @@ fn a_term_is_no_further_ahead_than_elections_can_bring_it() {
     };
     assert!(!refused(BOUNDS, 0) && !refused(BOUNDS, 7 + TERMS_AHEAD_MAX));
     assert!(refused(BOUNDS, 8 + TERMS_AHEAD_MAX) && refused(BOUNDS, u64::MAX));
-    // A node that joins knows of no term. There is room above the highest one all the same.
+    // A joining node knows no term, but the upper limit still applies.
     let joins = Bounds { own_term: 0, ..BOUNDS };
     assert!(!refused(joins, 1 << 60) && !refused(joins, TERM_MAX) && refused(joins, TERM_MAX + 1));
     let late = Bounds { own_term: TERM_MAX, ..BOUNDS };

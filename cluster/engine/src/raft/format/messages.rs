@@ -1,4 +1,4 @@
-//! The records of Raft's requests and answers.
+//! The records of Raft's requests and responses.
 
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
@@ -42,7 +42,7 @@ impl<C: TypeConfig> Format for AppendEntriesRequest<C> {
     }
 }
 
-/// The answer to an [`Append`] that is a call of its own.
+/// The response to an [`Append`] that was sent as a unary call.
 #[derive(Serialize, Deserialize)]
 pub enum Appended {
     All,
@@ -73,14 +73,14 @@ impl<C: TypeConfig> Format for AppendEntriesResponse<C> {
     }
 }
 
-/// The answer to an [`Append`] in a stream.
+/// The response to an [`Append`] in a stream.
 #[derive(Serialize, Deserialize)]
 pub enum Streamed {
     UpTo(#[serde(with = "format")] Option<LogId>),
     Refused(StreamRefusal),
 }
 
-/// Why a stream's entries were not taken.
+/// Why the entries of a streamed request were rejected.
 #[derive(Serialize, Deserialize)]
 pub enum StreamRefusal {
     Conflict(#[serde(with = "format")] LogId),
@@ -109,14 +109,14 @@ impl<C: TypeConfig> Format for StreamAppendResult<C> {
     }
 }
 
-/// A candidate asks for a vote, or whether it would get one.
+/// A candidate's vote or pre-vote request.
 #[derive(Serialize, Deserialize)]
 pub struct Candidacy {
     #[serde(with = "format")]
     vote: Vote,
     #[serde(with = "format")]
     last: Option<LogId>,
-    /// The leader has asked it to take over.
+    /// Whether the leader has asked the candidate to take over.
     is_heir: bool,
 }
 
@@ -132,7 +132,7 @@ impl<C: TypeConfig> Format for VoteRequest<C> {
     }
 }
 
-/// The answer to a [`Candidacy`].
+/// The response to a [`Candidacy`].
 #[derive(Serialize, Deserialize)]
 pub struct Ballot {
     #[serde(with = "format")]
@@ -154,7 +154,7 @@ impl<C: TypeConfig> Format for VoteResponse<C> {
     }
 }
 
-/// A snapshot is answered with the vote of the node that took it.
+/// The response to a snapshot is the vote of the node that received it.
 impl<C: TypeConfig> Format for SnapshotResponse<C> {
     type Record = VoteRecord;
 
@@ -167,7 +167,7 @@ impl<C: TypeConfig> Format for SnapshotResponse<C> {
     }
 }
 
-/// The leader hands over.
+/// A request to transfer leadership.
 #[derive(Serialize, Deserialize)]
 pub struct Transfer {
     #[serde(with = "format")]
@@ -190,7 +190,7 @@ impl<C: TypeConfig> Format for TransferLeaderRequest<C> {
     }
 }
 
-/// The answer to a [`Transfer`].
+/// The response to a [`Transfer`].
 #[derive(Serialize, Deserialize)]
 pub enum Transferred {
     Taken,

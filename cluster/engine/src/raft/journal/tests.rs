@@ -4,7 +4,7 @@ fn purge(index: u64) -> Step<'static> {
     Step::Purge(LogId::new(1.into(), index))
 }
 
-/// A generation with one step in each of `count` records.
+/// Writes `count` records with one step each.
 fn fill(journal: &mut Journal, from: u64, count: u64) -> io::Result<()> {
     for index in from..from + count {
         journal.push(&purge(index))?;
@@ -67,7 +67,7 @@ fn a_torn_end_is_dropped_and_damage_before_it_is_not() -> TestResult {
     let disk = world.disk.as_ref();
     let mut journal = Journal::create(disk, folder.path(), FILE_BYTES)?;
     fill(&mut journal, 1, 3)?;
-    // Record n lies at n * ALIGN.
+    // Record n is at the offset n * ALIGN.
     change(folder.path(), 1, 3 * ALIGN + HEAD_BYTES)?;
     assert_eq!(steps(&read(disk, folder.path(), 0)?)?, [1, 2]);
     change(folder.path(), 1, 3 * ALIGN + HEAD_BYTES)?;
@@ -118,7 +118,7 @@ fn a_long_last_record_makes_no_later_generation_longer() -> TestResult {
     journal.push(&Step::Append { id: LogId::new(1.into(), 1), entry: &[7; 64 * ALIGN] })?;
     journal.sync()?;
     let mut journal = Journal::go_on(disk, folder.path(), 2, 1, 4 * ALIGN)?;
-    // The record that opens it is the first of four.
+    // The opening record is the first of four.
     fill(&mut journal, 1, 3)?;
     assert!(journal.is_full());
     Ok(())
@@ -144,15 +144,15 @@ fn a_generation_that_lost_its_beginning_is_told_from_one_that_never_began() -> T
         Err(JournalError::Damaged(text)) => assert!(text.contains(why), "{text}"),
         read => panic!("{read:?}"),
     };
-    // Nothing stands behind the record that opens generation 2: the closing record of generation 1 tells.
+    // No record follows the opening record of generation 2, so only the closing record of generation 1 reveals the loss.
     forget(folder.path(), 2, 0)?;
     lost("generation 2 of the journal has lost its beginning");
     // A process that ends before the closing record is durable has acknowledged nothing of generation 2. Older builds
-    // write none.
+    // write no closing record.
     forget(folder.path(), 1, 4 * ALIGN)?;
     let found = read(disk, folder.path(), 0)?;
     assert_eq!((found.generation, steps(&found)?), (1, vec![1, 2, 3]));
-    // Records that stand behind an opening record that can't be read tell it in older folders, too.
+    // Records after an unreadable opening record reveal the loss in older folders too.
     fill(&mut journal, 4, 2)?;
     lost("the record that opens the journal's generation 2 is damaged");
     Ok(())

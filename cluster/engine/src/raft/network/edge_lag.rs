@@ -23,7 +23,7 @@ const LAG_MAX: Duration = Duration::from_secs(10);
 type Answers<C> = BoxStream<'static, Result<StreamAppendResult<C>, RPCError<C>>>;
 
 impl<C: TypeConfig> Peer<C> {
-    /// Opens a stream of log entries, with the limit if the target is an edge.
+    /// Opens a stream of log entries, and applies the lag limit if the target is an edge.
     pub(super) async fn open_log_stream<S>(&self, input: S) -> Result<Answers<C>, RPCError<C>>
     where
         S: Stream<Item = AppendEntriesRequest<C>> + Send + Unpin + 'static,

@@ -13,21 +13,21 @@ use crate::raft::reach::Reach;
 use crate::raft::type_config::PacedTypes;
 use crate::raft::types::{PeerNode, Types};
 
-/// Makes the ways from this node to the others.
+/// Creates this node's clients for the other nodes.
 pub struct Network {
-    /// Channels.
+    /// The channels to the other nodes.
     pub links: RaftChannels,
-    /// Who calls.
+    /// This node's identity.
     pub own: Identity,
     /// The last term that this node knows.
     pub own_term: OwnTerm,
-    /// Learns who answers.
+    /// Records which members respond.
     pub reach: Arc<Reach>,
-    /// This node's own, when it leads.
+    /// The state of this node's lease, when it leads.
     pub lease: Lease,
 }
 
-/// Tells the last term that a node knows.
+/// Returns the last term that a node knows.
 pub type OwnTerm = Arc<dyn Fn() -> u64 + Send + Sync>;
 
 impl RaftNetworkFactory<Types> for Network {

@@ -1,4 +1,4 @@
-//! Openraft's messages as they travel.
+//! The wire encoding of openraft's messages.
 
 use jam_proto::wire::peer::v1::RaftMessage;
 use openraft::raft::AppendEntriesRequest;
@@ -10,16 +10,16 @@ use super::super::format::{self, Format};
 use super::super::types::{SnapshotMeta, Vote};
 use crate::raft::type_config::TypeConfig;
 
-/// What the first message of a snapshot says.
+/// The header of a snapshot transfer, which is its first message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SnapshotHead {
-    /// Of the leader that sends it.
+    /// The vote of the leader that sends the snapshot.
     #[serde(with = "format")]
     pub vote: Vote,
-    /// What it covers.
+    /// What the snapshot covers.
     #[serde(with = "format")]
     pub meta: SnapshotMeta,
-    /// Bytes that follow.
+    /// The number of bytes that follow.
     pub bytes: u64,
 }
 
@@ -35,13 +35,13 @@ impl Format for SnapshotHead {
     }
 }
 
-/// A message's body.
+/// Encodes a value as the body of a message.
 pub fn encode<T: Format>(message: &T) -> Result<RaftMessage, Status> {
     let body = format::to_bytes(message).map_err(|error| Status::internal(error.to_string()))?;
     Ok(RaftMessage { body: body.into(), ..RaftMessage::default() })
 }
 
-/// A leader's heartbeat or log entries, which say whether it has a lease.
+/// Encodes a leader's heartbeat or log entries, with a flag that says whether it lacks a lease.
 pub fn encode_append(
     request: &AppendEntriesRequest<impl TypeConfig>,
     lease: &Lease,
@@ -49,7 +49,7 @@ pub fn encode_append(
     Ok(RaftMessage { leader_lacks_lease: lease.is_lost(), ..encode(request)? })
 }
 
-/// What a message's body says.
+/// Decodes the body of a message.
 pub fn decode<T: Format>(message: &RaftMessage) -> Result<T, Status> {
     format::from_bytes(&message.body).map_err(|error| {
         Status::invalid_argument(format!("a Raft message that can't be read: {error}"))

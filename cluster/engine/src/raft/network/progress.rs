@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-/// `None` if `progress` was not notified for a whole `idle_max`.
+/// Runs `transfer`, and returns `None` if `progress` is not notified for a whole `idle_max`.
 pub(super) async fn unless_stalled<T>(
     transfer: impl Future<Output = T>,
     progress: &Notify,

@@ -1,25 +1,25 @@
-//! Heartbeats to one node, on a call that stays open: each is a message on it, and its answer another.
+//! Heartbeats to one node, sent on a long-lived streaming call. Each heartbeat and each response is one message.
 
 use jam_proto::wire::peer::v1::RaftMessage;
 use tokio::sync::mpsc;
 use tonic::{Status, Streaming};
 
-/// With so many heartbeats that the connection does not take, it is given up.
+/// The stream is abandoned when this many heartbeats are queued and the connection does not take them.
 pub const HEARTBEATS_OPEN_MAX: usize = 8;
 
-/// The open call.
+/// An open stream of heartbeats.
 pub struct Pulse {
-    /// To the other node.
+    /// The heartbeats to the other node.
     pub requests: mpsc::Sender<RaftMessage>,
-    /// From there.
+    /// Its responses.
     pub answers: Streaming<RaftMessage>,
-    /// Heartbeats that were sent and not answered. Those before the last one count no more: an answer
-    /// proves that the leader was heard when its own question was sent, and no later.
+    /// The number of heartbeats without a response. Only the last one counts, because a response proves that the leader was heard
+    /// when that heartbeat was sent, and no later.
     pub open: usize,
 }
 
 impl Pulse {
-    /// The answer to `request`. May be given up at any time: the answer is passed over later.
+    /// Sends `request` and returns its response. This may be canceled at any time, and the next call then skips the response.
     pub async fn ask(&mut self, request: RaftMessage) -> Result<RaftMessage, Status> {
         let gone = || Status::unavailable("the stream of heartbeats has ended");
         self.requests.try_send(request).map_err(|_| gone())?;

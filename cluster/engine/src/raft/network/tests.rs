@@ -20,7 +20,7 @@ fn network(links: RaftChannels, own: Identity, own_term: u64) -> Network {
     Network { links, own, own_term: Arc::new(move || own_term), reach: Arc::default(), lease }
 }
 
-/// Nobody is there, and how often somebody was called.
+/// A network that refuses every connection, and counts the attempts.
 #[derive(Debug, Default)]
 struct Nobody(AtomicUsize);
 
@@ -35,7 +35,7 @@ impl Net for Nobody {
     }
 }
 
-/// Openraft waits in the stream of requests after a failure: it must be asked before the node is called again.
+/// Openraft's backoff after a failure is part of the request stream, so that must be polled before the node is called again.
 #[tokio::test]
 async fn a_node_that_is_down_is_called_no_sooner_than_there_is_a_request()
 -> Result<(), Box<dyn std::error::Error>> {
@@ -72,7 +72,7 @@ async fn a_node_that_is_down_is_called_no_sooner_than_there_is_a_request()
     Ok(())
 }
 
-/// A node whose term was forged under an older build would hand it on in its answers.
+/// A node whose term was forged under an older build would spread it through its responses.
 #[tokio::test]
 async fn an_answer_with_a_term_that_no_election_reaches_is_none()
 -> Result<(), Box<dyn std::error::Error>> {

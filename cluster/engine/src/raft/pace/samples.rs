@@ -10,12 +10,13 @@ const WINDOW: usize = 12;
 const LATEST: usize = 3;
 /// The estimate is at most this multiple of that round trip.
 const SPREAD_MAX: u32 = 3;
-/// An overloaded machine is slow many times in a row. A node counts as near until this many round trips in a row exceed [`NOISE`].
+/// An overloaded machine is slow many times in a row, so a node counts as near until this many consecutive
+/// round trips exceed [`NOISE`].
 const NEAR_FOR: usize = 8;
 const ROUND_TRIP_MAX: Duration = Duration::from_millis(600);
 /// Differences below this change no timeout.
 const NOISE: Duration = Duration::from_millis(10);
-/// A node that is down counts until well after the election that replaces it.
+/// A node that is down still counts until well after the election that replaces it.
 const VALID_FOR: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default)]
@@ -46,7 +47,7 @@ impl Samples {
         sorted.len() < NEAR_FOR || round_trip > self.estimate + NOISE
     }
 
-    /// A round trip that few exceed; zero if it is not known.
+    /// Returns a round trip that few samples exceed, or zero if it is not known.
     pub fn estimate(&self, now: Instant) -> Duration {
         if self.expires.is_some_and(|at| now < at) { self.estimate } else { Duration::ZERO }
     }

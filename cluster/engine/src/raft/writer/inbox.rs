@@ -1,4 +1,4 @@
-//! What the writer is asked to do.
+//! The writer's operations and its queue.
 
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::watch;
@@ -6,13 +6,13 @@ use tokio::sync::watch;
 use crate::raft::fault::Done;
 use crate::raft::types::{Entry, LogId, Vote};
 
-/// Operations in one batch at most: bounds how long the first one waits for the rest.
+/// The most operations in one batch. This bounds how long the first one waits for the rest.
 const BATCH_OPS_MAX: usize = 4096;
 
 /// Called when appended entries are durable, or have failed.
 pub type Flushed = Box<dyn FnOnce(std::io::Result<()>) + Send>;
 
-/// Something to write. They are written in the order in which they were sent.
+/// A write operation. Operations are written in the order in which they were sent.
 pub enum Op {
     /// Adds entries at the end.
     Append {
@@ -21,43 +21,44 @@ pub enum Op {
         /// Openraft's callback.
         done: Flushed,
     },
-    /// Keeps a vote.
+    /// Stores a vote.
     SaveVote {
         /// The vote.
         vote: Vote,
-        /// When it is durable.
+        /// Signaled when the vote is durable.
         done: Done,
     },
     /// Removes the entries from `from` to the end.
     Truncate {
-        /// The first one to go.
+        /// The index of the first entry to remove.
         from: u64,
         /// The last log id afterwards.
         last: Option<LogId>,
-        /// When it is durable.
+        /// Signaled when the truncation is durable.
         done: Done,
     },
-    /// Removes the entries up to `upto`. Nobody waits: a snapshot holds what they did.
+    /// Removes the entries up to `upto`. Nobody waits for this, since a snapshot holds their effects.
     Purge {
-        /// The last one to go.
+        /// The last entry to remove.
         upto: LogId,
     },
-    /// Keeps how far the log is committed. Nobody waits: it saves work after a restart, no more.
+    /// Stores the last committed log id. Nobody waits for this, since it only saves work after a restart.
     Committed(LogId),
-    /// Ends the worker once all before it is durable.
+    /// Ends the worker once all earlier operations are durable.
     Close(Done),
 }
 
 /// The writer's ends of both channels. Commits have their own, so that they need not wake it.
 pub struct Inbox {
-    /// All operations but [`Op::Committed`].
+    /// All operations except [`Op::Committed`].
     pub ops: UnboundedReceiver<Op>,
-    /// How far the log is committed.
+    /// The last committed log id.
     pub commits: watch::Receiver<Option<LogId>>,
 }
 
 impl Inbox {
-    /// Adds what waits to a batch. A commit comes behind all that was sent before it, and so behind the entries that it covers.
+    /// Adds the queued operations to a batch. A commit is placed after everything that was sent before it, and so after the
+    /// entries that it covers.
     pub fn take(&mut self, batch: &mut Vec<Op>) {
         let committed = {
             let commit = self.commits.borrow_and_update();
