@@ -300,9 +300,9 @@ pub enum Step {
 
 /// Replaces the identity file atomically, by writing a temporary file and renaming it.
 fn save(disk: &dyn Disk, folder: &Path, identity: &Identity) -> io::Result<()> {
-    let beside = folder.join("identity.json.new");
-    jam_world::write_and_sync(disk, &beside, &serde_json::to_vec_pretty(identity)?)?;
-    disk.rename(&beside, &folder.join(FILE))?;
+    let temporary = folder.join("identity.json.new");
+    jam_world::write_and_sync(disk, &temporary, &serde_json::to_vec_pretty(identity)?)?;
+    disk.rename(&temporary, &folder.join(FILE))?;
     disk.sync_folder(folder)
 }
 
@@ -311,7 +311,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_stays_who_it_is() -> Result<(), Box<dyn std::error::Error>> {
+    fn a_folder_keeps_its_identity() -> Result<(), Box<dyn std::error::Error>> {
         let temporary = tempfile::tempdir()?;
         let path = temporary.path().join("n1");
         let first = Folder::open(&World::real(), &path, 1)?;

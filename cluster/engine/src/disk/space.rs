@@ -119,14 +119,14 @@ pub fn make_room_to_start(world: &World, data: &Path) -> io::Result<()> {
     // A copy that was set aside may be the only one.
     let unfinished = |name: &str| !name.ends_with(".aside");
     let mut removed = 0;
-    for (folder, may_go) in
+    for (folder, is_removable) in
         [("uploads", &unfinished as &dyn Fn(&str) -> bool), ("packs", &|_| true)]
     {
         let folder = data.join(folder);
         if !jam_world::exists(disk, &folder)? {
             continue;
         }
-        for (name, _) in disk.list(&folder)?.into_iter().filter(|(name, _)| may_go(name)) {
+        for (name, _) in disk.list(&folder)?.into_iter().filter(|(name, _)| is_removable(name)) {
             disk.remove(&folder.join(name))?;
             removed += 1;
         }

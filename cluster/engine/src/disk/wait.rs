@@ -18,29 +18,34 @@ const PAUSE_MIN: Duration = Duration::from_millis(250);
 const PAUSE_MAX: Duration = Duration::from_secs(4);
 
 /// The backoff between attempts to open the files in a folder.
-pub struct Pauses {
+pub struct Backoff {
     world: World,
     folder: PathBuf,
     next: Duration,
     /// The last message that was logged, so that it is not repeated.
-    told: String,
+    last_logged: String,
 }
 
-impl Pauses {
+impl Backoff {
     /// Creates a backoff for the disk that holds `folder`.
     pub fn new(world: &World, folder: &Path) -> Self {
-        Self { world: world.clone(), folder: folder.into(), next: PAUSE_MIN, told: String::new() }
+        Self {
+            world: world.clone(),
+            folder: folder.into(),
+            next: PAUSE_MIN,
+            last_logged: String::new(),
+        }
     }
 
     /// Sleeps for the current delay, and then for as long as the disk is known to be full.
-    pub async fn until_there_is_room(&mut self) {
+    pub async fn wait_for_space(&mut self) {
         sleep(self.next).await;
         loop {
             let world = self.world.clone();
             let folder = self.folder.clone();
             let advice = self.world.blocking(move || advice_if_full(&world, &folder)).await;
             let Ok(Some(advice)) = advice else { return };
-            self.tell(format!(
+            self.log_once(format!(
                 "{advice}; this node resumes once {} MiB are free",
                 START_BYTES >> 20
             ));
@@ -51,13 +56,13 @@ impl Pauses {
     /// Records a failed attempt, which lengthens the next delay.
     pub fn failed(&mut self, error: &dyn Error) {
         self.next = PAUSE_MAX.min(self.next * 2);
-        self.tell(format!("{error}; retrying"));
+        self.log_once(format!("{error}; retrying"));
     }
 
-    fn tell(&mut self, sentence: String) {
-        if self.told != sentence {
+    fn log_once(&mut self, sentence: String) {
+        if self.last_logged != sentence {
             tracing::error!("{sentence}");
-            self.told = sentence;
+            self.last_logged = sentence;
         }
     }
 }
@@ -84,23 +89,23 @@ impl DiskWait {
         E: Error + 'static,
         Attempt: Future<Output = Result<T, E>>,
     {
-        let mut pauses = Pauses::new(world, folder);
+        let mut backoff = Backoff::new(world, folder);
         loop {
             match attempt(self.is_waiting()).await {
-                Err(error) if may_pass(&error) => pauses.failed(&error),
+                Err(error) if is_transient(&error) => backoff.failed(&error),
                 done => {
                     self.0.store(false, Ordering::Relaxed);
                     return done;
                 }
             }
             self.0.store(true, Ordering::Relaxed);
-            pauses.until_there_is_room().await;
+            backoff.wait_for_space().await;
         }
     }
 }
 
 /// Returns whether an error comes from a full or failing disk. Wrong permissions or a wrong path need an operator at once.
-fn may_pass(error: &(dyn Error + 'static)) -> bool {
+fn is_transient(error: &(dyn Error + 'static)) -> bool {
     let causes = std::iter::successors(Some(error), |&error| error.source());
     causes.filter_map(|cause| cause.downcast_ref::<io::Error>()).any(system::is_disk_fault)
 }

@@ -102,7 +102,7 @@ impl Checkpointer {
     /// Runs until it is closed, or until all senders of jobs are dropped.
     pub async fn run(mut self, mut jobs: UnboundedReceiver<Job>) {
         while let Some(job) = jobs.recv().await {
-            pace(&self.world).await;
+            simulate_latency(&self.world).await;
             match job {
                 // `fault` has recorded any error.
                 Job::Log(changes) => drop(self.attempt(|this| this.log(changes))),
@@ -148,7 +148,7 @@ impl Checkpointer {
                 Change::Append(id, _) => written = Some(after(Some(*id))),
                 Change::Truncate { from, last } => {
                     // The vote file is lowered first, so that sled is never behind it.
-                    self.lower(*last)?;
+                    self.lower_promise(*last)?;
                     self.written.fetch_min(*from, Ordering::AcqRel);
                     written = None;
                 }
@@ -172,12 +172,12 @@ impl Checkpointer {
         Ok(())
     }
 
-    fn lower(&mut self, last: Option<LogId>) -> io::Result<()> {
-        let status = self.vote_file.promise().clone();
-        if status.last <= last {
+    fn lower_promise(&mut self, last: Option<LogId>) -> io::Result<()> {
+        let current = self.vote_file.promise().clone();
+        if current.last <= last {
             return Ok(());
         }
-        self.vote_file.save(Promise { last, ..status })
+        self.vote_file.save(Promise { last, ..current })
     }
 
     fn put(&self, pairs: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> io::Result<()> {
@@ -204,7 +204,7 @@ impl Checkpointer {
 }
 
 /// Sleeps for the write latency of a simulated disk. Returns at once on a real disk.
-pub async fn pace(world: &World) {
+pub async fn simulate_latency(world: &World) {
     if let Some(pause) = world.disk.pace() {
         tokio::time::sleep(pause).await;
     }

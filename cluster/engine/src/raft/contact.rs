@@ -160,13 +160,13 @@ mod tests {
     const MS: fn(u64) -> Duration = Duration::from_millis;
 
     #[test]
-    fn a_second_passes_or_ten_elections() {
+    fn contact_is_stale_after_a_second_or_ten_election_timeouts() {
         assert_eq!(silence_max(MS(95)), MS(1000));
         assert_eq!(silence_max(MS(700)), MS(7000));
-        let judged = |silent| judge(Silence::For(silent), MS(95));
-        assert_eq!(judged(MS(0)), Contact::Live);
-        assert_eq!(judged(MS(999)), Contact::Live);
-        assert_eq!(judged(MS(1000)), Contact::Stale(MS(1000)));
+        let classified = |silent| judge(Silence::For(silent), MS(95));
+        assert_eq!(classified(MS(0)), Contact::Live);
+        assert_eq!(classified(MS(999)), Contact::Live);
+        assert_eq!(classified(MS(1000)), Contact::Stale(MS(1000)));
         assert_eq!(judge(Silence::For(MS(6999)), MS(700)), Contact::Live);
         assert_eq!(judge(Silence::For(MS(7000)), MS(700)), Contact::Stale(MS(7000)));
     }
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_only_member_is_silent_only_from_when_it_has_company() {
+    async fn silence_starts_when_a_sole_member_is_no_longer_alone() {
         let heard = LastHeard::new(Instant::now());
         heard.set_alone(true);
         tokio::time::advance(MS(5000)).await;
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_one_counts() {
+    fn silence_is_measured_from_the_latest_contact() {
         let start = Instant::now();
         let heard = LastHeard::new(start);
         assert_eq!(heard.silent_for(start + MS(5)), Silence::SinceStart(MS(5)));

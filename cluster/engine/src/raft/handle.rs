@@ -77,14 +77,14 @@ impl Timing {
 
     /// Returns how long the response to a heartbeat may take. Openraft allows it one of its own heartbeat intervals, and checks
     /// its clock five times in each. So that interval is set as long as possible, and [`Handle::beat`] triggers the heartbeats.
-    fn answer_ms(&self) -> u64 {
+    fn heartbeat_timeout_ms(&self) -> u64 {
         self.heartbeat_ms.max(self.election_ms_min * 7 / 8)
     }
 
     fn config(&self, own: &Identity) -> Result<Config, String> {
         let config = Config {
             cluster_name: own.cluster.map(String::from).unwrap_or_default(),
-            heartbeat_interval: self.answer_ms(),
+            heartbeat_interval: self.heartbeat_timeout_ms(),
             enable_heartbeat: false,
             election_timeout_min: self.election_ms_min,
             election_timeout_max: self.election_ms_max,
@@ -257,22 +257,22 @@ impl<C: TypeConfig> Handle<C> {
 
     /// Triggers a heartbeat every `heartbeat_ms` while this node leads and there are other members. Returns when Raft stops.
     pub async fn beat(self: Arc<Self>) {
-        let mut pause = tokio::time::interval(Duration::from_millis(self.timing.heartbeat_ms));
-        pause.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut rare = self.raft.server_metrics();
+        let mut ticker = tokio::time::interval(Duration::from_millis(self.timing.heartbeat_ms));
+        ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut server_metrics = self.raft.server_metrics();
         loop {
             let has_followers = {
-                let metrics = rare.borrow_watched();
+                let metrics = server_metrics.borrow_watched();
                 metrics.state.is_leader() && metrics.membership_config.nodes().nth(1).is_some()
             };
             if has_followers {
-                pause.tick().await;
-                let term = rare.borrow_watched().vote.leader_id.term;
+                ticker.tick().await;
+                let term = server_metrics.borrow_watched().vote.leader_id.term;
                 // Without heartbeats the other nodes start an election, even if the transfer request never reached them.
                 if !self.has_stood_down(term) && self.raft.trigger().heartbeat().await.is_err() {
                     return;
                 }
-            } else if rare.changed().await.is_err() {
+            } else if server_metrics.changed().await.is_err() {
                 return;
             }
         }

@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn the_sentences_say_what_to_do() {
+    fn the_error_message_says_what_to_do() {
         assert_eq!(
             Held::Silent(vec![2, 3]).to_string(),
             "nodes 2, 3 do not answer, and may run an older build: start them, or raise the level with --force if they \

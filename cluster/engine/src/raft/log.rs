@@ -198,7 +198,7 @@ impl<C: TypeConfig> Log<C> {
         };
         let shared = self.shared.clone();
         let read = move || shared.read_entries(first, disk_last, budget);
-        let (mut entries, cut) = self.shared.world.try_blocking(read).await?;
+        let (mut entries, is_budget_spent) = self.shared.world.try_blocking(read).await?;
         // Entries that were purged or truncated during the read may be missing at the ends. No others may be missing, because a
         // gap here would be a committed entry that is never applied.
         let Some((start, end)) = self.memory().bounds() else { return Ok(Vec::new()) };
@@ -209,7 +209,7 @@ impl<C: TypeConfig> Log<C> {
         if !begins {
             return Err(layout::damaged(&format!("log entry {expected}")));
         }
-        if cut {
+        if is_budget_spent {
             return Ok(entries);
         }
         if let Some(newest) = entries.last().map(index)

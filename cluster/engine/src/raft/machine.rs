@@ -139,7 +139,7 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
         S: Stream<Item = Result<EntryResponder<C>, io::Error>> + Unpin + OptionalSend,
     {
         while let Some((entry, responder)) = entries.try_next().await? {
-            let (term, index) = place(entry.log_id());
+            let (term, index) = term_and_index(entry.log_id());
             let decoded = match &entry.payload {
                 EntryPayload::Normal(proposal) => {
                     self.pace.add_entry(proposal.bytes().len());
@@ -217,7 +217,7 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
         let before = {
             let mut state = self.state.write();
             let before = std::mem::replace(&mut *state, installed);
-            let (term, index) = meta.last_log_id.map_or((0, 0), place);
+            let (term, index) = meta.last_log_id.map_or((0, 0), term_and_index);
             self.observer.snapshot_installed(term, index, &state.shard);
             before
         };
@@ -235,7 +235,7 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
     }
 }
 
-fn place(id: LogId) -> (u64, u64) {
+fn term_and_index(id: LogId) -> (u64, u64) {
     (id.committed_leader_id().term, id.index)
 }
 

@@ -85,20 +85,20 @@ pub(crate) async fn follow_status(
     changes: watch::Sender<GroupStatus>,
 ) {
     let mut metrics = handle.raft.metrics();
-    let mut rare = handle.raft.server_metrics();
+    let mut server_metrics = handle.raft.server_metrics();
     let mut ticks = Ticks::default();
     let mut lacking_since = None;
     while !changes.is_closed() {
-        let now = metrics.borrow_watched().clone();
+        let latest = metrics.borrow_watched().clone();
         // A vote counts too, because from then on this folder holds a promise.
-        let begun = now.current_term > 0 || now.last_log_index.is_some();
+        let begun = latest.current_term > 0 || latest.last_log_index.is_some();
         if begun
             && folder.identity().stage != Stage::Member
             && let Err(error) = folder.take_step(|_| Some(Step::Begun)).await
         {
             tracing::error!(%error, "can't record that this node is a member");
         }
-        let next = handle.status(&now);
+        let next = handle.status(&latest);
         let addresses =
             next.members.iter().map(|member| (member.id, member.addresses.peers.clone()));
         handle.links.know(addresses.collect());
@@ -110,25 +110,26 @@ pub(crate) async fn follow_status(
         }
         let is_alone = next.leads_with_lease && next.members.len() == 1;
         handle.heard.set_alone(is_alone);
-        let hopes = now.state.is_leader() && !next.leads_with_lease;
-        if !hopes {
+        let awaits_lease = latest.state.is_leader() && !next.leads_with_lease;
+        if !awaits_lease {
             lacking_since = None;
         }
-        let lacking = hopes.then(|| *lacking_since.get_or_insert_with(tokio::time::Instant::now));
-        let pause = ticks.adjust(&handle, now.state.is_leader());
+        let lacking =
+            awaits_lease.then(|| *lacking_since.get_or_insert_with(tokio::time::Instant::now));
+        let pause = ticks.adjust(&handle, latest.state.is_leader());
         let lease = handle.election_max();
         // A leader that was just elected has the votes of a majority, which are as good as a lease.
         handle.lease.set_lost(lacking.is_some_and(|since| since.elapsed() > lease * 2));
         changes.send_if_modified(|last| {
-            let differs = !same(last, &next);
+            let differs = !is_same_except_progress(last, &next);
             *last = next;
             differs
         });
         // The full metrics change with every commit, so they are watched only while the leader waits for its lease. Nothing
         // reports that a lease has expired, so that takes a timer.
         let changed = tokio::select! {
-            changed = rare.changed() => changed,
-            changed = metrics.changed(), if hopes => changed,
+            changed = server_metrics.changed() => changed,
+            changed = metrics.changed(), if awaits_lease => changed,
             () = tokio::time::sleep(pause), if !is_alone => Ok(()),
             () = poll::pause(ALONE_INTERVAL), if is_alone => Ok(()),
         };
@@ -140,7 +141,7 @@ pub(crate) async fn follow_status(
 }
 
 /// Returns whether two statuses differ in nothing but progress.
-fn same(one: &GroupStatus, other: &GroupStatus) -> bool {
+fn is_same_except_progress(one: &GroupStatus, other: &GroupStatus) -> bool {
     let leadership = |status: &GroupStatus| (status.term, status.leader, status.leads_with_lease);
     let member = |a: &Member, b: &Member| {
         (a.id, a.place, a.voter, &a.addresses) == (b.id, b.place, b.voter, &b.addresses)

@@ -5,9 +5,9 @@
 
 mod edge_lag;
 mod factory;
+mod heartbeats;
 mod messages;
 mod progress;
-mod pulse;
 mod revocable;
 
 use std::future::Future;
@@ -37,15 +37,15 @@ use super::bounds::{Bounds, TellsTerm};
 use super::contact::Lease;
 use super::format::Format;
 use super::link::{Link, Traffic};
-use super::open::Open;
+use super::open::InFlight;
 use super::reach::Reach;
 use super::type_config::TypeConfig;
 use super::types::{Snapshot, Types, Vote};
 pub(super) use factory::PacedNetwork;
 pub use factory::{Network, OwnTerm};
+use heartbeats::{HeartbeatStream, QUEUED_HEARTBEATS_MAX};
 use messages::encode_append;
 pub use messages::{SnapshotHead, decode, encode};
-use pulse::{HEARTBEATS_OPEN_MAX, Pulse};
 
 /// Bytes of a snapshot in one message.
 const CHUNK_BYTES: usize = 64 << 10;
@@ -63,7 +63,7 @@ pub struct Peer<C = Types> {
     reach: Arc<Reach>,
     lease: Lease,
     /// The stream of heartbeats, while it works.
-    pulse: Option<Pulse>,
+    heartbeats: Option<HeartbeatStream>,
     config: PhantomData<C>,
 }
 
@@ -136,11 +136,11 @@ impl<C: TypeConfig> Peer<C> {
         };
         let (owner, input) = revocable::split(input);
         let input = futures_util::stream::iter([first]).chain(input);
-        let open = Open::default();
-        let opens = open.clone();
+        let in_flight = InFlight::default();
+        let sent = in_flight.clone();
         let lease = self.lease.clone();
         let requests = input.filter_map(move |request| {
-            opens.asked(&request);
+            sent.record_request(&request);
             // Openraft's own types always encode. If one did not, the missing response would end the stream.
             std::future::ready(encode_append(&request, &lease).ok())
         });
@@ -155,15 +155,15 @@ impl<C: TypeConfig> Peer<C> {
         let own_term = self.own_term.clone();
         let reach = self.reach.clone();
         let lease = self.lease.clone();
-        let peer = Self { link, own_term, reach, lease, pulse: None, ..*self };
-        let state = Some((answers, open, peer, owner));
+        let peer = Self { link, own_term, reach, lease, heartbeats: None, ..*self };
+        let state = Some((answers, in_flight, peer, owner));
         let answers = futures_util::stream::unfold(state, |state| async move {
-            let (mut answers, open, peer, owner) = state?;
+            let (mut answers, in_flight, peer, owner) = state?;
             loop {
                 let answer = match tokio::time::timeout(APPEND_TIMEOUT, answers.message()).await {
                     Ok(answer) => answer,
                     // Silence is expected while no request is in flight.
-                    Err(_) if open.is_empty() => continue,
+                    Err(_) if in_flight.is_empty() => continue,
                     Err(_) => {
                         let silent = peer.timeout(RPCTypes::AppendEntries, APPEND_TIMEOUT);
                         return Some((Err(silent), None));
@@ -171,14 +171,14 @@ impl<C: TypeConfig> Peer<C> {
                 };
                 match answer.and_then(|answer| answer.map(|answer| peer.read(&answer)).transpose())
                 {
-                    Ok(None) if open.is_empty() => return None,
+                    Ok(None) if in_flight.is_empty() => return None,
                     // After a clean end, openraft may resume an old command whose entries are purged.
                     Ok(None) => {
                         let error = Unreachable::from_string("the stream ended with open requests");
                         return Some((Err(error.into()), None));
                     }
-                    Ok(Some(answer)) if open.answered(&answer) => {
-                        return Some((Ok(answer), Some((answers, open, peer, owner))));
+                    Ok(Some(answer)) if in_flight.record_response(&answer) => {
+                        return Some((Ok(answer), Some((answers, in_flight, peer, owner))));
                     }
                     Ok(Some(_)) => {}
                     Err(status) => {
@@ -192,42 +192,42 @@ impl<C: TypeConfig> Peer<C> {
     }
 
     /// Sends one heartbeat and waits for its response, within `ttl`.
-    async fn beat(
+    async fn heartbeat(
         &mut self,
         request: &AppendEntriesRequest<C>,
         ttl: Duration,
     ) -> Result<StreamAppendResult<C>, RPCError<C>> {
         let ttl = self.link.pace().call_timeout(self.target, ttl);
-        let beating = async {
-            if self.pulse.is_none() {
-                self.pulse = Some(self.open_pulse().await?);
+        let exchange = async {
+            if self.heartbeats.is_none() {
+                self.heartbeats = Some(self.open_heartbeats().await?);
             }
-            let pulse = self.pulse.as_mut().expect("it was opened");
+            let heartbeats = self.heartbeats.as_mut().expect("it was opened");
             let lease_ms = self.link.pace().wanted_lease_ms();
             let until = Instant::now() + Duration::from_millis(lease_ms.into());
             let message = RaftMessage { lease_ms, ..encode_append(request, &self.lease)? };
-            let answer = pulse.ask(message).await?;
+            let answer = heartbeats.send(message).await?;
             let result: StreamAppendResult<C> = self.read(&answer)?;
             if lease_ms > 0 && answer.grants_lease && result.is_ok() {
                 self.link.pace().note_grant(self.target, request.vote.leader_id.term, until);
             }
             Ok::<_, Status>(result)
         };
-        match tokio::time::timeout(ttl, beating).await {
+        match tokio::time::timeout(ttl, exchange).await {
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(status)) => {
-                self.pulse = None;
+                self.heartbeats = None;
                 Err(self.failed(&status, RPCTypes::AppendEntries, ttl))
             }
             Err(_) => Err(self.timeout(RPCTypes::AppendEntries, ttl)),
         }
     }
 
-    async fn open_pulse(&self) -> Result<Pulse, Status> {
-        let (requests, queue) = mpsc::channel(HEARTBEATS_OPEN_MAX);
+    async fn open_heartbeats(&self) -> Result<HeartbeatStream, Status> {
+        let (requests, queue) = mpsc::channel(QUEUED_HEARTBEATS_MAX);
         let mut client = self.link.client(self.lane)?;
         let opening = client.stream_append(self.link.request(ReceiverStream::new(queue), None));
-        Ok(Pulse { requests, answers: opening.await?.into_inner(), open: 0 })
+        Ok(HeartbeatStream { requests, answers: opening.await?.into_inner(), unanswered: 0 })
     }
 
     async fn send_snapshot(
@@ -285,7 +285,7 @@ impl<C: TypeConfig> RaftNetworkV2<C> for Peer<C> {
             // A heartbeat is one request and one response.
             Traffic::Quick => Box::pin(async move {
                 let answer = match input.next().await {
-                    Some(request) => Some(self.beat(&request, option.hard_ttl()).await?),
+                    Some(request) => Some(self.heartbeat(&request, option.hard_ttl()).await?),
                     None => None,
                 };
                 let answers: BoxStream<'s, _> =

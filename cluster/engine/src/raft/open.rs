@@ -16,31 +16,31 @@ use super::types::LogId;
 
 /// The last log id of each request in flight, in order. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub struct Open(Arc<Mutex<VecDeque<Option<LogId>>>>);
+pub struct InFlight(Arc<Mutex<VecDeque<Option<LogId>>>>);
 
-impl Open {
+impl InFlight {
     /// Records that a request is being sent.
-    pub fn asked(&self, request: &AppendEntriesRequest<impl TypeConfig>) {
+    pub fn record_request(&self, request: &AppendEntriesRequest<impl TypeConfig>) {
         let last = request.entries.last().map(|entry| entry.log_id);
-        self.asks().push_back(last.or(request.prev_log_id));
+        self.requests().push_back(last.or(request.prev_log_id));
     }
 
     /// Records the response to the oldest request, and returns whether it may be passed to openraft.
-    pub fn answered<C: TypeConfig>(&self, answer: &StreamAppendResult<C>) -> bool {
-        let mut asks = self.asks();
-        asks.pop_front();
+    pub fn record_response<C: TypeConfig>(&self, answer: &StreamAppendResult<C>) -> bool {
+        let mut requests = self.requests();
+        requests.pop_front();
         match answer {
-            Ok(matching) => asks.front().is_none_or(|next| next > matching),
+            Ok(matching) => requests.front().is_none_or(|next| next > matching),
             Err(_) => true,
         }
     }
 
     /// Returns whether no request is in flight.
     pub fn is_empty(&self) -> bool {
-        self.asks().is_empty()
+        self.requests().is_empty()
     }
 
-    fn asks(&self) -> MutexGuard<'_, VecDeque<Option<LogId>>> {
+    fn requests(&self) -> MutexGuard<'_, VecDeque<Option<LogId>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -70,22 +70,25 @@ mod tests {
 
     #[test]
     fn an_answer_waits_for_the_request_that_it_would_answer_as_well() {
-        let open = Open::default();
-        open.asked(&request(4, 7));
-        open.asked(&request(7, 7));
-        open.asked(&request(7, 9));
-        assert!(!open.answered::<Types>(&Ok(Some(at(7)))), "the empty one is open");
-        assert!(open.answered::<Types>(&Ok(Some(at(7)))));
-        assert!(!open.is_empty());
-        assert!(open.answered::<Types>(&Ok(Some(at(9)))));
-        assert!(open.is_empty());
+        let in_flight = InFlight::default();
+        in_flight.record_request(&request(4, 7));
+        in_flight.record_request(&request(7, 7));
+        in_flight.record_request(&request(7, 9));
+        assert!(!in_flight.record_response::<Types>(&Ok(Some(at(7)))), "the empty one is open");
+        assert!(in_flight.record_response::<Types>(&Ok(Some(at(7)))));
+        assert!(!in_flight.is_empty());
+        assert!(in_flight.record_response::<Types>(&Ok(Some(at(9)))));
+        assert!(in_flight.is_empty());
     }
 
     #[test]
     fn a_refusal_waits_for_nothing() {
-        let open = Open::default();
-        open.asked(&request(7, 7));
-        open.asked(&request(7, 7));
-        assert!(open.answered::<Types>(&Err(StreamAppendError::HigherVote(Vote::new(2, 2)))));
+        let in_flight = InFlight::default();
+        in_flight.record_request(&request(7, 7));
+        in_flight.record_request(&request(7, 7));
+        assert!(
+            in_flight
+                .record_response::<Types>(&Err(StreamAppendError::HigherVote(Vote::new(2, 2))))
+        );
     }
 }

@@ -37,11 +37,11 @@ impl<C: TypeConfig> Handle<C> {
             });
         }
         let known = membership.get_node(&request.node);
-        let is_known = known.filter(|node| {
+        let verified = known.filter(|node| {
             Id::from_wire(&request.cluster) == self.own.cluster
                 && node.incarnation[..] == request.incarnation[..]
         });
-        let Some(known) = is_known else {
+        let Some(known) = verified else {
             return Err(Status::failed_precondition("this is not a member of the cluster"));
         };
         let waits = |what: &str| {
@@ -60,7 +60,7 @@ impl<C: TypeConfig> Handle<C> {
             return Ok(done);
         }
         if self.own.node != Some(request.node) {
-            self.check_answers(&addresses.peers, known).await?;
+            self.check_reachable(&addresses.peers, known).await?;
         }
         tracing::info!(node = known.place, ?addresses, "a node's address has changed");
         let node = PeerNode { addresses, ..known.clone() };
@@ -114,7 +114,7 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
-    async fn check_answers(&self, address: &str, node: &PeerNode) -> Result<(), Status> {
+    async fn check_reachable(&self, address: &str, node: &PeerNode) -> Result<(), Status> {
         match self.hello(address, ASK_TIMEOUT).await {
             Ok(answer) if answer.incarnation[..] == node.incarnation[..] => Ok(()),
             Ok(_) => Err(Status::failed_precondition(format!(

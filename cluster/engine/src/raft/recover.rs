@@ -51,18 +51,19 @@ impl Opened {
         let db = db.map_err(|error| errors.unusable(error))?;
         let mut vote_file = open_vote_file(disk, db.as_ref(), &errors, journal_bytes)?;
         let promised = vote_file.promise().clone();
-        let found = stands(db.as_ref()).map_err(|error| errors.unusable(error))?;
+        let found = stored_promise(db.as_ref()).map_err(|error| errors.unusable(error))?;
         if found.vote < promised.vote || found.last < promised.last {
             let found = describe(&found);
             let promised = describe(&promised);
             return Err(StoreError::Behind { place, found, promised });
         }
 
-        let left = journal::read(disk, folder, promised.journal).map_err(|error| match error {
-            JournalError::Io(source) => errors.io(source),
-            JournalError::Damaged(why) => errors.untrusted(why),
-        })?;
-        let memory = bring_up_to_date(db.as_ref(), &left, &errors)?;
+        let journaled =
+            journal::read(disk, folder, promised.journal).map_err(|error| match error {
+                JournalError::Io(source) => errors.io(source),
+                JournalError::Damaged(why) => errors.untrusted(why),
+            })?;
+        let memory = bring_up_to_date(db.as_ref(), &journaled, &errors)?;
         let terms = [memory.vote.map(|vote| vote.leader_id.term), memory.last.map(term_of)];
         if let Some(term) = terms.into_iter().flatten().find(|&term| term > TERM_MAX) {
             return Err(StoreError::TermTooHigh { place, term });
@@ -71,10 +72,11 @@ impl Opened {
         let io = |error| errors.io(error);
         // The other file's generation is marked as done before it is overwritten. The newest one is marked
         // once it has a successor.
-        vote_file.save(promise(left.generation.saturating_sub(1))).map_err(io)?;
-        let journal = Journal::go_on(disk, folder, left.generation, left.records, journal_bytes)
-            .map_err(io)?;
-        let promise = promise(left.generation);
+        vote_file.save(promise(journaled.generation.saturating_sub(1))).map_err(io)?;
+        let journal =
+            Journal::go_on(disk, folder, journaled.generation, journaled.records, journal_bytes)
+                .map_err(io)?;
+        let promise = promise(journaled.generation);
         vote_file.save(promise.clone()).map_err(io)?;
         Ok(Self { db, vote_file, journal, memory, promise })
     }
@@ -139,14 +141,14 @@ fn open_vote_file(
 /// Replays the journal into sled, and checks the result.
 fn bring_up_to_date(
     db: &dyn Database,
-    left: &journal::Found,
+    journaled: &journal::Found,
     errors: &Errors,
 ) -> Result<Memory, StoreError> {
     let unusable = |error| errors.unusable(error);
-    replay(left, db).map_err(unusable)?;
+    replay(journaled, db).map_err(unusable)?;
     db.sync().map_err(|error| errors.io(error))?;
     let memory = recover(db).map_err(unusable)?;
-    covers(db, memory.purged).map_err(unusable)?;
+    check_snapshot_covers(db, memory.purged).map_err(unusable)?;
     Ok(memory)
 }
 
@@ -164,7 +166,7 @@ fn create(disk: &dyn Disk, folder: &Path, vote: &Path, journal_bytes: usize) -> 
 }
 
 /// Reads the vote and the last log id from sled, without scanning the log.
-fn stands(db: &dyn Database) -> io::Result<Promise> {
+fn stored_promise(db: &dyn Database) -> io::Result<Promise> {
     let last = db.range(layout::entry_keys(0..=u64::MAX)).next_back().transpose()?;
     let index = last.map(|(key, _)| layout::parse_entry_key(&key)).transpose()?;
     let last = match index {
@@ -176,9 +178,9 @@ fn stands(db: &dyn Database) -> io::Result<Promise> {
 }
 
 /// Writes the journal's steps to sled.
-fn replay(left: &journal::Found, db: &dyn Database) -> io::Result<()> {
+fn replay(journaled: &journal::Found, db: &dyn Database) -> io::Result<()> {
     let mut batch = Pending::default();
-    left.replay(|step| batch.step(&step, db))?;
+    journaled.replay(|step| batch.step(&step, db))?;
     batch.apply(db)
 }
 
@@ -207,7 +209,7 @@ fn recover(db: &dyn Database) -> io::Result<Memory> {
 }
 
 /// Checks that an intact snapshot covers the purged entries. It was durable before they were purged.
-fn covers(db: &dyn Database, purged: Option<LogId>) -> io::Result<()> {
+fn check_snapshot_covers(db: &dyn Database, purged: Option<LogId>) -> io::Result<()> {
     let snapshot = load_from(db)?.and_then(|(meta, _)| meta.last_log_id);
     if snapshot < purged {
         let purged = purged.map_or(0, |purged| purged.index);

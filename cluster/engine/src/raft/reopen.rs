@@ -21,7 +21,7 @@ use super::recover::{Opened, SLED, describe};
 use super::store_error::StoreError;
 use super::types::after;
 use super::vote_file::{Promise, VoteFile};
-use crate::disk::wait::Pauses;
+use crate::disk::wait::Backoff;
 
 /// The open database, and the queue of the worker that writes it.
 pub struct OpenDatabase {
@@ -83,11 +83,11 @@ impl Files {
     /// Closes the files, and reopens them as soon as the disk works. They must still hold everything in `acknowledged`.
     pub async fn reopen(&self, acknowledged: &Promise) -> Result<(Journal, Promise), StoreError> {
         self.close().await;
-        let mut pauses = Pauses::new(&self.world, &self.folder);
+        let mut backoff = Backoff::new(&self.world, &self.folder);
         loop {
-            pauses.until_there_is_room().await;
+            backoff.wait_for_space().await;
             match self.open_again(acknowledged).await {
-                Err(error @ StoreError::Io { .. }) => pauses.failed(&error),
+                Err(error @ StoreError::Io { .. }) => backoff.failed(&error),
                 opened => return opened,
             }
         }

@@ -8,8 +8,8 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{oneshot, watch};
 
 use super::checkpoint::Job;
-use super::figures::StoreFigures;
 use super::memory::Memory;
+use super::metrics::StoreMetrics;
 use super::read::walk;
 use super::reopen::Files;
 use super::types::{Entry, LogId};
@@ -28,7 +28,7 @@ pub struct Shared {
     /// The in-memory state of the log.
     pub memory: Mutex<Memory>,
     /// The store's metrics.
-    pub figures: StoreFigures,
+    pub metrics: StoreMetrics,
 }
 
 impl Shared {
@@ -58,9 +58,9 @@ impl Shared {
         durable.await.map_err(|_| stopped())?
     }
 
-    /// Runs `look` on the database.
-    pub fn with_db<T>(&self, look: impl FnOnce(&dyn Database) -> io::Result<T>) -> io::Result<T> {
-        look(self.files.open.load_full().ok_or_else(stopped)?.db.as_ref())
+    /// Runs `read` on the database.
+    pub fn with_db<T>(&self, read: impl FnOnce(&dyn Database) -> io::Result<T>) -> io::Result<T> {
+        read(self.files.open.load_full().ok_or_else(stopped)?.db.as_ref())
     }
 
     /// Reads entries from sled until `budget` bytes are read. Also returns whether the budget ended the read. Blocks.

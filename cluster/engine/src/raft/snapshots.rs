@@ -56,8 +56,8 @@ impl Snapshots {
         let fault = &self.shared.files.fault;
         let generation = fault.persevere(|| self.write(&bytes, crc)).await?;
         *self.lock_current() = Some(covers);
-        self.shared.figures.snapshot_bytes.store(size, Ordering::Relaxed);
-        self.shared.figures.snapshots.fetch_add(1, Ordering::Relaxed);
+        self.shared.metrics.snapshot_bytes.store(size, Ordering::Relaxed);
+        self.shared.metrics.snapshots.fetch_add(1, Ordering::Relaxed);
         fault.persevere(|| self.sweep(Some(generation))).await
     }
 
@@ -94,7 +94,7 @@ impl Snapshots {
         if let Some((meta, body)) = &loaded {
             // A save that finished in the meantime takes precedence.
             self.lock_current().get_or_insert_with(|| {
-                self.shared.figures.snapshot_bytes.store(body.len() as u64, Ordering::Relaxed);
+                self.shared.metrics.snapshot_bytes.store(body.len() as u64, Ordering::Relaxed);
                 meta.clone()
             });
         }
@@ -103,7 +103,7 @@ impl Snapshots {
 
     /// The size of the current snapshot.
     pub(super) fn bytes(&self) -> u64 {
-        self.shared.figures.snapshot_bytes.load(Ordering::Relaxed)
+        self.shared.metrics.snapshot_bytes.load(Ordering::Relaxed)
     }
 
     fn lock_current(&self) -> MutexGuard<'_, Option<SnapshotMeta>> {

@@ -12,9 +12,9 @@ use tokio::sync::{oneshot, watch};
 
 use super::bounds::term_of;
 use super::fault::Health;
-use super::figures::StoreFigures;
 use super::log::Log;
 use super::memory::lock;
+use super::metrics::StoreMetrics;
 use super::recover::Opened;
 use super::reopen::Files;
 use super::shared::{Shared, stopped};
@@ -38,10 +38,10 @@ impl Store {
         place: u64,
         journal_bytes: usize,
     ) -> Result<Self, StoreError> {
-        let asked = world.clone();
+        let opening_world = world.clone();
         let path = folder.to_owned();
         let opened =
-            world.blocking(move || Opened::open(&asked, &path, place, journal_bytes)).await;
+            world.blocking(move || Opened::open(&opening_world, &path, place, journal_bytes)).await;
         let io = |source| StoreError::Io { folder: folder.to_owned(), source };
         let opened = opened.map_err(io)??;
         let files = Files {
@@ -59,13 +59,13 @@ impl Store {
     fn start(files: Arc<Files>, opened: Opened) -> io::Result<Self> {
         let Opened { db, vote_file, journal, memory, promise } = opened;
         let world = files.world.clone();
-        let figures = StoreFigures::default();
+        let metrics = StoreMetrics::default();
         let (queue, ops) = unbounded_channel();
         let (committed, commits) = watch::channel(None);
-        let writer = Writer::new(files.clone(), journal, promise, figures.syncs.clone());
+        let writer = Writer::new(files.clone(), journal, promise, metrics.syncs.clone());
         files.start(db, vote_file)?;
         world.worker("raft-store", Box::pin(writer.run(Inbox { ops, commits })))?;
-        let shared = Shared { world, files, queue, committed, memory: Mutex::new(memory), figures };
+        let shared = Shared { world, files, queue, committed, memory: Mutex::new(memory), metrics };
         Ok(Self { shared: Arc::new(shared) })
     }
 
@@ -87,13 +87,13 @@ impl Store {
             last_term: memory.last.map_or(0, term_of),
             last_index: memory.last.map_or(0, |last| last.index),
             entries: after(memory.last).saturating_sub(after(memory.purged)),
-            snapshot_bytes: self.shared.figures.snapshot_bytes.load(Ordering::Relaxed),
+            snapshot_bytes: self.shared.metrics.snapshot_bytes.load(Ordering::Relaxed),
         }
     }
 
     /// Returns the store's metrics.
-    pub(crate) fn figures(&self) -> &StoreFigures {
-        &self.shared.figures
+    pub(crate) fn figures(&self) -> &StoreMetrics {
+        &self.shared.metrics
     }
 
     /// The log.

@@ -20,7 +20,7 @@ use tokio::sync::oneshot::Receiver;
 use tokio::time::{Instant, sleep};
 
 pub use self::inbox::{Inbox, Op};
-use super::checkpoint::{Change, Job, pace};
+use super::checkpoint::{Change, Job, simulate_latency};
 use super::fault::Done;
 use super::journal::{Journal, Step};
 use super::layout;
@@ -32,8 +32,8 @@ use super::vote_file::Promise;
 const IDLE_AFTER: Duration = Duration::from_millis(20);
 /// The backlog is sent to sled once it reaches this size or the age below. Writing changes one by one would cost
 /// several times as much.
-const UNTOLD_BYTES_MAX: usize = 256 << 10;
-const UNTOLD_AGE_MAX: Duration = Duration::from_millis(250);
+const BACKLOG_BYTES_MAX: usize = 256 << 10;
+const BACKLOG_AGE_MAX: Duration = Duration::from_millis(250);
 
 enum Waiting {
     Append(inbox::Flushed),
@@ -60,7 +60,7 @@ pub struct Writer {
     /// Signals that the checkpoint of the previous generation is done.
     checkpoint: Option<Receiver<()>>,
     /// The changes that have not been sent to sled yet.
-    untold: Untold,
+    backlog: Backlog,
     /// The duration of those syncs that a caller waits for.
     syncs: Histogram,
 }
@@ -103,23 +103,23 @@ impl Batch {
 }
 
 /// If `changes` contain truncations, returns the lowest last log id that they leave.
-fn left_by_cuts(changes: &[Change]) -> Option<Option<LogId>> {
-    let cuts = changes.iter().filter_map(|change| match change {
+fn last_after_truncations(changes: &[Change]) -> Option<Option<LogId>> {
+    let truncations = changes.iter().filter_map(|change| match change {
         Change::Truncate { last, .. } => Some(*last),
         _ => None,
     });
-    cuts.min()
+    truncations.min()
 }
 
 /// Changes that are collected to be sent to sled together.
 #[derive(Default)]
-struct Untold {
+struct Backlog {
     changes: Vec<Change>,
     bytes: usize,
     since: Option<Instant>,
 }
 
-impl Untold {
+impl Backlog {
     fn add(&mut self, change: Change) {
         if let Change::Append(_, entry) = &change {
             self.bytes += entry.len();
@@ -132,14 +132,14 @@ impl Untold {
             return false;
         }
         let since = *self.since.get_or_insert_with(Instant::now);
-        self.bytes >= UNTOLD_BYTES_MAX || since.elapsed() >= UNTOLD_AGE_MAX
+        self.bytes >= BACKLOG_BYTES_MAX || since.elapsed() >= BACKLOG_AGE_MAX
     }
 }
 
 impl Writer {
     /// Creates a writer that continues a journal whose durable state is `promise`.
     pub fn new(files: Arc<Files>, journal: Journal, promise: Promise, syncs: Histogram) -> Self {
-        Self { files, journal, promise, checkpoint: None, untold: Untold::default(), syncs }
+        Self { files, journal, promise, checkpoint: None, backlog: Backlog::default(), syncs }
     }
 
     /// Runs until the store is closed or dropped.
@@ -147,7 +147,7 @@ impl Writer {
         let mut health = self.files.fault.subscribe();
         loop {
             self.resume(&[]).await;
-            let busy = self.journal.is_unsealed() || !self.untold.changes.is_empty();
+            let busy = self.journal.is_unsealed() || !self.backlog.changes.is_empty();
             let busy = busy && self.files.fault.check().is_ok();
             let mut ops = Vec::new();
             let is_idle = tokio::select! {
@@ -165,21 +165,21 @@ impl Writer {
                     false
                 }
             };
-            pace(&self.files.world).await;
+            simulate_latency(&self.files.world).await;
             // Operations that arrived in the meantime join the batch.
             inbox.take(&mut ops);
             if let Some(done) = self.write(ops).await {
                 return self.close(done).await;
             }
             if is_idle {
-                self.attempt(Self::tidy);
+                self.attempt(Self::use_idle_time);
             }
         }
     }
 
     async fn close(mut self, done: Done) {
         if self.files.fault.check().is_ok() {
-            let settled = self.settle_all().await;
+            let settled = self.checkpoint_all().await;
             self.files.fault.latch(&settled);
         }
         let result = self.files.fault.check();
@@ -189,13 +189,14 @@ impl Writer {
         drop(done.send(result));
     }
 
-    /// If the store is stalled, returns once it has been reopened or never will be. `unsure` may or may not be on disk.
-    async fn resume(&mut self, unsure: &[Change]) {
+    /// If the store is stalled, returns once it has been reopened or never will be. `unconfirmed` may or may not be on disk.
+    async fn resume(&mut self, unconfirmed: &[Change]) {
         let files = &self.files;
         if !files.fault.health().may_resume() {
             return;
         }
-        let last = left_by_cuts(unsure).map_or(self.promise.last, |cut| cut.min(self.promise.last));
+        let last = last_after_truncations(unconfirmed)
+            .map_or(self.promise.last, |kept| kept.min(self.promise.last));
         let acknowledged = Promise { last, ..self.promise.clone() };
         let reopened = tokio::select! {
             biased;
@@ -206,7 +207,7 @@ impl Writer {
             Ok(reopened) => {
                 // sled has all of the journal now.
                 (self.journal, self.promise) = reopened;
-                (self.checkpoint, self.untold) = (None, Untold::default());
+                (self.checkpoint, self.backlog) = (None, Backlog::default());
                 files.fault.resume();
             }
             Err(error) => files.fault.fail(error.to_string()),
@@ -222,22 +223,22 @@ impl Writer {
     }
 
     /// Checkpoints the whole journal into sled.
-    async fn settle_all(&mut self) -> io::Result<()> {
+    async fn checkpoint_all(&mut self) -> io::Result<()> {
         self.next_generation().await?;
         self.await_checkpoint().await
     }
 
     /// Uses idle time to seal the journal and send the backlog to sled.
-    fn tidy(&mut self) -> io::Result<()> {
+    fn use_idle_time(&mut self) -> io::Result<()> {
         if self.journal.is_unsealed() {
             self.journal.seal()?;
         }
-        self.tell_sled()
+        self.send_backlog()
     }
 
-    fn tell_sled(&mut self) -> io::Result<()> {
-        let untold = std::mem::take(&mut self.untold);
-        if untold.changes.is_empty() { Ok(()) } else { self.files.send(Job::Log(untold.changes)) }
+    fn send_backlog(&mut self) -> io::Result<()> {
+        let backlog = std::mem::take(&mut self.backlog);
+        if backlog.changes.is_empty() { Ok(()) } else { self.files.send(Job::Log(backlog.changes)) }
     }
 
     /// Writes a batch and completes its callbacks. Returns the reply channel of an [`Op::Close`] in it, if any.
@@ -253,8 +254,8 @@ impl Writer {
         for waiting in waiting {
             waiting.complete(result.clone().map_err(io::Error::other));
         }
-        if self.untold.is_due() {
-            self.attempt(Self::tell_sled);
+        if self.backlog.is_due() {
+            self.attempt(Self::send_backlog);
         }
         closing
     }
@@ -263,20 +264,24 @@ impl Writer {
     async fn make_durable(&mut self, changes: Vec<Change>) -> Result<(), String> {
         // Rewriting a batch that is already on disk leaves the same log.
         while let Err(error) = self.record(&changes).await {
-            self.outlast(error, &changes).await?;
+            self.stall_until_resumed(error, &changes).await?;
         }
-        let is_cut = left_by_cuts(&changes).is_some();
+        let has_truncation = last_after_truncations(&changes).is_some();
         changes.into_iter().for_each(|change| self.note(change));
-        while is_cut && let Err(error) = self.settle_cut().await {
-            self.outlast(error, &[]).await?;
+        while has_truncation && let Err(error) = self.await_truncation().await {
+            self.stall_until_resumed(error, &[]).await?;
         }
         Ok(())
     }
 
     /// Stalls the store for an error, and returns once it has resumed.
-    async fn outlast(&mut self, error: io::Error, unsure: &[Change]) -> Result<(), String> {
+    async fn stall_until_resumed(
+        &mut self,
+        error: io::Error,
+        unconfirmed: &[Change],
+    ) -> Result<(), String> {
         self.files.fault.latch(&Err(error));
-        self.resume(unsure).await;
+        self.resume(unconfirmed).await;
         let may_resume = self.files.fault.health().may_resume();
         // The store may have stalled again already, which the next attempt will detect.
         if may_resume {
@@ -307,8 +312,8 @@ impl Writer {
 
     /// Waits until sled has applied a truncation. Once that is acknowledged, new entries replace the old ones, which must no
     /// longer be readable from sled.
-    async fn settle_cut(&mut self) -> io::Result<()> {
-        self.tell_sled()?;
+    async fn await_truncation(&mut self) -> io::Result<()> {
+        self.send_backlog()?;
         let (done, settled) = oneshot::channel();
         self.files.send(Job::Barrier { done })?;
         self.wait(settled).await?;
@@ -325,12 +330,12 @@ impl Writer {
             Change::Purge(upto) => self.promise.last = self.promise.last.max(Some(*upto)),
             Change::Committed(_) => {}
         }
-        self.untold.add(change);
+        self.backlog.add(change);
     }
 
     /// Begins the next generation, and starts the checkpoint that makes the current one durable in sled.
     async fn next_generation(&mut self) -> io::Result<()> {
-        self.tell_sled()?;
+        self.send_backlog()?;
         self.await_checkpoint().await?;
         self.promise.journal = self.journal.generation();
         self.journal.next_generation()?;

@@ -75,7 +75,7 @@ fn log_entries_follow_each_other() {
 }
 
 #[test]
-fn nothing_takes_the_place_of_what_is_committed() {
+fn committed_entries_cannot_be_replaced() {
     let bounds = Bounds { committed: Some(at(5, 50)), ..BOUNDS };
     let leader = Vote::new_committed(7, 2);
     let check = |prev, ids: &[LogId]| bounds.append(&append(leader, prev, ids));
@@ -108,7 +108,7 @@ fn a_snapshot_covers_what_its_leader_can_have() {
 }
 
 #[test]
-fn answers_tell_of_a_later_term() {
+fn responses_report_a_higher_term() {
     let vote = Vote::new(9, 3);
     assert_eq!(VoteResponse::<Types>::new(vote, None, false).term(), Some(9));
     assert_eq!(SnapshotResponse::<Types>::new(vote).term(), Some(9));

@@ -16,7 +16,7 @@ fn files(folder: &Path) -> usize {
 type TestResult = Result<(), Box<dyn std::error::Error>>;
 
 #[tokio::test]
-async fn what_comes_is_bounded_and_leaves_nothing_behind() -> TestResult {
+async fn a_transfer_is_bounded_and_leaves_no_file() -> TestResult {
     let folder = tempfile::tempdir()?;
     std::fs::write(folder.path().join("7.part"), "left by a process that was killed")?;
     let snapshots = IncomingSnapshots::open(&World::real(), folder.path())?;
@@ -41,7 +41,7 @@ async fn what_comes_is_bounded_and_leaves_nothing_behind() -> TestResult {
 }
 
 #[tokio::test]
-async fn few_are_on_their_way_at_one_time() -> TestResult {
+async fn concurrent_transfers_are_limited() -> TestResult {
     let folder = tempfile::tempdir()?;
     let snapshots = IncomingSnapshots::open(&World::real(), folder.path())?;
     let first = snapshots.begin()?;
@@ -67,7 +67,7 @@ async fn a_slow_transfer_takes_as_long_as_it_needs() -> TestResult {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_that_brings_nothing_is_given_up() -> TestResult {
+async fn an_idle_transfer_times_out() -> TestResult {
     let folder = tempfile::tempdir()?;
     let snapshots = IncomingSnapshots::open(&World::real(), folder.path())?;
     let incoming = snapshots.begin()?;
@@ -78,7 +78,7 @@ async fn one_that_brings_nothing_is_given_up() -> TestResult {
 }
 
 #[test]
-fn only_what_this_build_can_go_on_from_passes() {
+fn only_a_snapshot_that_this_build_can_load_passes() {
     let content = |snapshot: ShardSnapshot| check_content(snapshot.encode_to_vec().into());
     assert_eq!(content(Shard::default().to_wire()), Ok(()));
     let newer = ShardSnapshot { level: u32::MAX, ..Default::default() };

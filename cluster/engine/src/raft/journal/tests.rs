@@ -24,7 +24,7 @@ fn steps(found: &Found) -> io::Result<Vec<u64>> {
     Ok(indexes)
 }
 
-fn change(folder: &Path, slot: usize, at: usize) -> io::Result<()> {
+fn flip_bit(folder: &Path, slot: usize, at: usize) -> io::Result<()> {
     let mut bytes = std::fs::read(path(folder, slot))?;
     bytes[at] ^= 1;
     std::fs::write(path(folder, slot), bytes)
@@ -68,16 +68,16 @@ fn a_torn_end_is_dropped_and_damage_before_it_is_not() -> TestResult {
     let mut journal = Journal::create(disk, folder.path(), FILE_BYTES)?;
     fill(&mut journal, 1, 3)?;
     // Record n is at the offset n * ALIGN.
-    change(folder.path(), 1, 3 * ALIGN + HEAD_BYTES)?;
+    flip_bit(folder.path(), 1, 3 * ALIGN + HEAD_BYTES)?;
     assert_eq!(steps(&read(disk, folder.path(), 0)?)?, [1, 2]);
-    change(folder.path(), 1, 3 * ALIGN + HEAD_BYTES)?;
+    flip_bit(folder.path(), 1, 3 * ALIGN + HEAD_BYTES)?;
     for at in [2 * ALIGN, 2 * ALIGN + 9, 2 * ALIGN + HEAD_BYTES] {
-        change(folder.path(), 1, at)?;
+        flip_bit(folder.path(), 1, at)?;
         assert!(matches!(read(disk, folder.path(), 0), Err(JournalError::Damaged(_))));
-        change(folder.path(), 1, at)?;
+        flip_bit(folder.path(), 1, at)?;
     }
     journal.seal()?;
-    change(folder.path(), 1, 3 * ALIGN + HEAD_BYTES)?;
+    flip_bit(folder.path(), 1, 3 * ALIGN + HEAD_BYTES)?;
     assert!(read(disk, folder.path(), 0).is_err(), "what is sealed can't be lost unnoticed");
     Ok(())
 }
@@ -90,7 +90,7 @@ fn the_end_of_a_finished_generation_is_not_lost_unnoticed() -> TestResult {
     let mut journal = Journal::create(disk, folder.path(), FILE_BYTES)?;
     fill(&mut journal, 1, 3)?;
     journal.next_generation()?;
-    change(folder.path(), 1, 3 * ALIGN + HEAD_BYTES)?;
+    flip_bit(folder.path(), 1, 3 * ALIGN + HEAD_BYTES)?;
     assert!(matches!(read(disk, folder.path(), 0), Err(JournalError::Damaged(_))));
     Ok(())
 }
@@ -125,7 +125,7 @@ fn a_long_last_record_makes_no_later_generation_longer() -> TestResult {
 }
 
 /// Zeroes the record at `at` of the file that holds `generation`.
-fn forget(folder: &Path, generation: u64, at: usize) -> io::Result<()> {
+fn zero_record(folder: &Path, generation: u64, at: usize) -> io::Result<()> {
     let path = path(folder, slot(generation));
     let mut bytes = std::fs::read(&path)?;
     bytes[at..at + ALIGN].fill(0);
@@ -133,7 +133,7 @@ fn forget(folder: &Path, generation: u64, at: usize) -> io::Result<()> {
 }
 
 #[test]
-fn a_generation_that_lost_its_beginning_is_told_from_one_that_never_began() -> TestResult {
+fn a_lost_opening_record_differs_from_a_generation_that_never_began() -> TestResult {
     let world = jam_world::World::real();
     let folder = tempfile::tempdir()?;
     let disk = world.disk.as_ref();
@@ -145,11 +145,11 @@ fn a_generation_that_lost_its_beginning_is_told_from_one_that_never_began() -> T
         read => panic!("{read:?}"),
     };
     // No record follows the opening record of generation 2, so only the closing record of generation 1 reveals the loss.
-    forget(folder.path(), 2, 0)?;
+    zero_record(folder.path(), 2, 0)?;
     lost("generation 2 of the journal has lost its beginning");
     // A process that ends before the closing record is durable has acknowledged nothing of generation 2. Older builds
     // write no closing record.
-    forget(folder.path(), 1, 4 * ALIGN)?;
+    zero_record(folder.path(), 1, 4 * ALIGN)?;
     let found = read(disk, folder.path(), 0)?;
     assert_eq!((found.generation, steps(&found)?), (1, vec![1, 2, 3]));
     // Records after an unreadable opening record reveal the loss in older folders too.
@@ -168,7 +168,7 @@ fn nothing_may_be_missing_in_front_of_a_closing_record() -> TestResult {
     journal.next_generation()?;
     fill(&mut journal, 4, 1)?;
     assert_eq!(steps(&read(disk, folder.path(), 0)?)?, [1, 2, 3, 4]);
-    forget(folder.path(), 1, 3 * ALIGN)?;
+    zero_record(folder.path(), 1, 3 * ALIGN)?;
     assert!(matches!(read(disk, folder.path(), 0), Err(JournalError::Damaged(_))));
     Ok(())
 }

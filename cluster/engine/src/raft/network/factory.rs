@@ -72,6 +72,16 @@ impl Network {
         let own_term = self.own_term.clone();
         let reach = self.reach.clone();
         let lease = self.lease.clone();
-        Peer { link, lane, id, target, own_term, reach, lease, pulse: None, config: PhantomData }
+        Peer {
+            link,
+            lane,
+            id,
+            target,
+            own_term,
+            reach,
+            lease,
+            heartbeats: None,
+            config: PhantomData,
+        }
     }
 }

@@ -22,9 +22,9 @@ fn network(links: RaftChannels, own: Identity, own_term: u64) -> Network {
 
 /// A network that refuses every connection, and counts the attempts.
 #[derive(Debug, Default)]
-struct Nobody(AtomicUsize);
+struct RefusingNet(AtomicUsize);
 
-impl Net for Nobody {
+impl Net for RefusingNet {
     fn dial(&self, _: String) -> BoxFuture<'static, io::Result<jam_world::Stream>> {
         self.0.fetch_add(1, Ordering::Relaxed);
         async { Err(io::ErrorKind::ConnectionRefused.into()) }.boxed()
@@ -39,8 +39,8 @@ impl Net for Nobody {
 #[tokio::test]
 async fn a_node_that_is_down_is_called_no_sooner_than_there_is_a_request()
 -> Result<(), Box<dyn std::error::Error>> {
-    let nobody = Arc::<Nobody>::default();
-    let world = World { net: nobody.clone(), ..World::real() };
+    let refusing = Arc::<RefusingNet>::default();
+    let world = World { net: refusing.clone(), ..World::real() };
     let folder = tempfile::tempdir()?;
     let own = Folder::open(&world, folder.path(), 1)?;
     let own =
@@ -58,7 +58,7 @@ async fn a_node_that_is_down_is_called_no_sooner_than_there_is_a_request()
         tokio::task::yield_now().await;
     }
     drop(waiting);
-    assert_eq!(nobody.0.load(Ordering::Relaxed), 0);
+    assert_eq!(refusing.0.load(Ordering::Relaxed), 0);
 
     let request = AppendEntriesRequest {
         vote: Vote::new_committed(1, 1),
@@ -68,15 +68,15 @@ async fn a_node_that_is_down_is_called_no_sooner_than_there_is_a_request()
     };
     let one = futures_util::stream::iter([request]).chain(futures_util::stream::pending());
     assert!(peer.stream_append(one, option()).await.is_err());
-    assert_eq!(nobody.0.load(Ordering::Relaxed), 1);
+    assert_eq!(refusing.0.load(Ordering::Relaxed), 1);
     Ok(())
 }
 
 /// A node whose term was forged under an older build would spread it through its responses.
 #[tokio::test]
-async fn an_answer_with_a_term_that_no_election_reaches_is_none()
--> Result<(), Box<dyn std::error::Error>> {
-    let world = World { net: Arc::<Nobody>::default(), ..World::real() };
+async fn a_response_with_an_impossible_term_is_rejected() -> Result<(), Box<dyn std::error::Error>>
+{
+    let world = World { net: Arc::<RefusingNet>::default(), ..World::real() };
     let links = RaftChannels::new(&world, Credential::default());
     let own = Identity { node: Some(1), ..Identity::fresh(1) };
     let node =

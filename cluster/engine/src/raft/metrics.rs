@@ -11,7 +11,7 @@ const SYNC_BUCKETS: [f64; 11] = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 
 
 /// The metrics of one store.
 #[derive(Debug)]
-pub struct StoreFigures {
+pub struct StoreMetrics {
     /// How long it took to make a record of the journal durable.
     pub syncs: Histogram,
     /// The number of snapshots that were built here or received from a leader.
@@ -20,7 +20,7 @@ pub struct StoreFigures {
     pub snapshot_bytes: AtomicU64,
 }
 
-impl Default for StoreFigures {
+impl Default for StoreMetrics {
     fn default() -> Self {
         let help = "Writing a record of the journal and making it durable.";
         let syncs = HistogramOpts::new("jam_disk_wal_fsync_duration_seconds", help);
@@ -33,7 +33,7 @@ impl Default for StoreFigures {
     }
 }
 
-impl StoreFigures {
+impl StoreMetrics {
     /// Adds the metrics to `page`.
     pub fn tell(&self, page: &mut Page) {
         page.add(&self.syncs);
