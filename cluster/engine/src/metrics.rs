@@ -1,4 +1,4 @@
-//! What a node counts, for Prometheus.
+//! A node's Prometheus metrics.
 
 pub mod evictions;
 pub mod labels;
@@ -21,29 +21,29 @@ use crate::metrics::evictions::Evictions;
 /// Upper bounds of the buckets of commit times, round trips and lags, in seconds.
 pub(crate) const BUCKETS: [f64; 10] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0, 5.0];
 
-/// Where few commit, a slow commit counts half after so long: whoever presses a key waits for it.
+/// The half-life of a slow commit in the estimate. It matters when commits are rare, because the estimate delays user commands.
 const COMMIT_HALVES_MS: f64 = 5_000.0;
 
 /// Counters of this process.
 #[derive(Debug)]
 pub struct Metrics {
-    /// By code; `ok` for what was committed.
+    /// Finished proposals by error code, or `ok` if they were committed.
     proposals: IntCounterVec,
     pending: IntGauge,
     failed: IntCounter,
     commits: Histogram,
-    /// By the place of the other node.
+    /// Round-trip times by the node id of the other node.
     round_trips: HistogramVec,
     recent_commit_ns: AtomicI64,
-    /// When that was noted, in ms since `began`.
+    /// When `recent_commit_ns` was stored, in milliseconds since `began`.
     recent_commit_ms: AtomicI64,
     began: Instant,
-    /// Clock probes answered.
+    /// The number of clock probes answered.
     pub probes: AtomicU64,
     slow_watchers: AtomicU64,
     stuck_connections: AtomicU64,
     backup_failures: AtomicU64,
-    /// Sessions that were closed for others.
+    /// Sessions that were closed to make room for others.
     pub evictions: Evictions,
 }
 
@@ -60,7 +60,7 @@ impl Default for Metrics {
             "jam_network_peer_round_trip_time_seconds",
             "Round trips from this node to the leader.",
         );
-        // There from the first page on, so that its rise is seen.
+        // Export the series from the first scrape on, so that its first increase is visible.
         proposals.with_label_values(&["ok"]);
         Self {
             proposals,
@@ -90,12 +90,12 @@ impl Default for Metrics {
     }
 }
 
-/// Counters that differ in one label.
+/// Creates a family of counters with one label.
 pub fn counters(name: &str, help: &str, label: &str) -> IntCounterVec {
     IntCounterVec::new(Opts::new(name, help), &[label]).expect("the name and the label are valid")
 }
 
-/// A proposal that waits for its outcome, for as long as this is kept.
+/// A guard that counts a proposal as pending until it is dropped.
 pub struct Pending<'a>(&'a IntGauge);
 
 impl Drop for Pending<'_> {
@@ -105,13 +105,13 @@ impl Drop for Pending<'_> {
 }
 
 impl Metrics {
-    /// A client of this node has made a proposal.
+    /// Counts a proposal of one of this node's clients as pending.
     pub fn proposing(&self) -> Pending<'_> {
         self.pending.inc();
         Pending(&self.pending)
     }
 
-    /// A proposal of a client of this node ended.
+    /// Records how a proposal of one of this node's clients ended.
     pub fn proposed(&self, outcome: Result<(), &ApiError>) {
         let code = outcome.err().map(ApiError::code);
         let code = code.as_ref().map_or("ok", ErrorCode::as_str);
@@ -119,23 +119,23 @@ impl Metrics {
         self.failed.inc_by(outcome.is_err().into());
     }
 
-    /// The node at this place has answered a clock probe.
+    /// Records the round-trip time of a clock probe to the node whose `--id` is `place`.
     pub fn round_trip(&self, place: u64, took: Duration) {
         self.round_trips.with_label_values(&[place.to_string()]).observe(took.as_secs_f64());
     }
 
-    /// This node, as the leader, committed a proposal.
+    /// Records how long this node, as the leader, took to commit a proposal.
     pub fn committed(&self, took: Duration) {
         self.commits.observe(took.as_secs_f64());
-        // A peak counts at once, and fades over some tens of commits and with time. Two that race lose one
-        // of them, which does not matter here.
+        // A peak counts at once, and decays over some tens of commits and with time. Of two concurrent updates one may be lost,
+        // which does not matter here.
         let took_ns = i64::try_from(took.as_nanos()).unwrap_or(i64::MAX);
         let before_ns = self.recent_commit_ns();
         self.recent_commit_ns.store(took_ns.max(before_ns - before_ns / 16), Relaxed);
         self.recent_commit_ms.store(self.now_ms(), Relaxed);
     }
 
-    /// About how long a commit takes at worst just now, ns.
+    /// Returns an estimate of the current worst-case commit time, in nanoseconds.
     pub fn recent_commit_ns(&self) -> i64 {
         let quiet_ms = self.now_ms() - self.recent_commit_ms.load(Relaxed);
         let fades = (-quiet_ms as f64 / COMMIT_HALVES_MS).exp2();
@@ -151,22 +151,22 @@ impl Metrics {
         i64::try_from(self.began.elapsed().as_millis()).unwrap_or(i64::MAX)
     }
 
-    /// So many watchers were dropped for being slow.
+    /// Counts watchers that were dropped for being slow.
     pub fn slow_watchers(&self, count: u64) {
         self.slow_watchers.fetch_add(count, Relaxed);
     }
 
-    /// Of so many connections something was ended that their clients did not take.
+    /// Counts connections on which a response was aborted because the client did not read it.
     pub fn stuck_connections(&self, count: u64) {
         self.stuck_connections.fetch_add(count, Relaxed);
     }
 
-    /// A scheduled backup failed, or the removal of old ones.
+    /// Counts a failure of a scheduled backup, or of the removal of old backups.
     pub fn backup_failed(&self) {
         self.backup_failures.fetch_add(1, Relaxed);
     }
 
-    /// Writes the counters.
+    /// Adds these metrics to `page`.
     pub fn write(&self, page: &mut Page) {
         page.add(&self.proposals);
         page.add(&self.pending);
@@ -187,15 +187,15 @@ impl Metrics {
     }
 }
 
-/// What a node answers to `GET /metrics`, as it is put together.
+/// Builds the response to `GET /metrics`.
 #[derive(Debug, Default)]
 pub struct Page(Vec<MetricFamily>);
 
 impl Page {
-    /// What a metric of the library's has counted, in the order of its labels.
+    /// Adds the samples of a `prometheus` collector, sorted by their labels.
     pub fn add(&mut self, metric: &impl Collector) {
         let mut families = metric.collect();
-        // The format has no families without a sample.
+        // The text format does not allow families without a sample.
         families.retain(|family| !family.get_metric().is_empty());
         let labels = |metric: &Metric| -> Vec<String> {
             metric.get_label().iter().map(|label| label.value().to_owned()).collect()
@@ -206,19 +206,19 @@ impl Page {
         self.0.extend(families);
     }
 
-    /// A figure that rises and falls.
+    /// Adds a value that can rise and fall.
     pub fn gauge(&mut self, name: &str, help: &str, value: f64) {
         let mut gauge = Gauge::default();
         gauge.set_value(value);
         self.one(name, help, MetricType::GAUGE, Metric::from_gauge(gauge));
     }
 
-    /// A figure that only rises while the process runs.
+    /// Adds a value that only rises while the process runs.
     pub fn counter(&mut self, name: &str, help: &str, count: u64) {
         self.seconds(name, help, count as f64);
     }
 
-    /// The same for a sum of time.
+    /// Adds a counter whose value is a total time in seconds.
     pub fn seconds(&mut self, name: &str, help: &str, sum: f64) {
         let mut counter = Counter::default();
         let mut metric = Metric::default();
@@ -236,7 +236,7 @@ impl Page {
         self.0.push(family);
     }
 
-    /// In Prometheus' text format, 0.0.4.
+    /// Renders the page in Prometheus' text format, version 0.0.4.
     pub fn text(&self) -> String {
         TextEncoder::new().encode_to_string(&self.0).expect("each family has a name and a sample")
     }

@@ -1,4 +1,4 @@
-//! Why a node did not do what it was asked for, or does not know whether it did: one type, and its one way onto the wire.
+//! The error type for requests that failed or whose outcome is unknown, and its conversion to a gRPC status.
 
 use jam_proto::command::Rejection;
 use jam_proto::convert::Malformed;
@@ -9,48 +9,48 @@ use jam_proto::people::Denial;
 use jam_proto::shard::Outcome;
 use tonic::{Code, Status};
 
-/// The metadata that says after how many milliseconds to try again.
+/// The metadata key that says after how many milliseconds to retry.
 pub const WAIT_KEY: &str = "jam-wait-ms";
 
-/// Why a request has no result. [`Self::kind`] tells whether it may have changed something.
+/// Why a request has no result. [`Self::kind`] says whether it may have changed something.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ApiError {
-    /// The majority is known to be gone. To repeat it helps only when more nodes are up.
+    /// The majority is known to be gone. A retry helps only once more nodes are up.
     #[error(
         "no majority of the nodes answers, so nothing was changed; try again when more nodes are up"
     )]
     NoQuorum,
-    /// A majority is reachable, and none of it leads yet. To repeat it at once helps: an election is under way.
+    /// A majority is reachable, but has no leader yet. An election is under way, so an immediate retry helps.
     #[error(
         "the nodes are electing a leader and did not finish in time, so nothing was changed; try again"
     )]
     NoLeader,
-    /// This node was asked as the leader, and is not. Never leaves the cluster's nodes.
+    /// This node was called as the leader, but is not. Clients never see this error.
     #[error("this node does not lead; ask another one")]
     NotLeader,
-    /// The deadline passed; it may still be applied.
+    /// The deadline passed, but the operation may still be applied.
     #[error(
         "the outcome is unknown: it was not committed in time and may still be; repeat it with the same number"
     )]
     Unknown,
-    /// This node is stopping, or can't do it now.
+    /// This node is stopping, or can't serve the request now.
     #[error("{0}")]
     Unavailable(String),
-    /// A request that can't be meant.
+    /// The request is malformed or makes no sense.
     #[error("{0}")]
     Invalid(String),
     /// The leader counts fewer copies of a song than are needed; the message says how many.
     #[error("{0}")]
     TooFewCopies(String),
-    /// A stated limit; the message names it.
+    /// The request exceeds a stated limit, which the message names.
     #[error("{0}")]
     Limit(String),
-    /// So many sessions are open, the limit, and each was used in the last minutes.
+    /// The number of open sessions has reached this limit, and each was used in the last few minutes.
     #[error(
         "the cluster has {0} open sessions, its limit, and they are all in use; nothing was sent; try again in some minutes, or ask an operator to run `jam cluster settings sessions N`"
     )]
     SessionsFull(usize),
-    /// A session sends commands faster than anybody needs to.
+    /// A session sends commands faster than any legitimate client needs to.
     #[error(
         "this session sends commands too fast; nothing was sent; wait {wait_ms} ms and repeat it"
     )]
@@ -58,36 +58,36 @@ pub enum ApiError {
         /// How long to wait.
         wait_ms: u64,
     },
-    /// A person, a device or an address asks too often.
+    /// A person, a device or an address sends too many requests.
     #[error("there were too many {what}; nothing was changed; try again in {} s", wait_ms.div_ceil(1000))]
     RateLimited {
-        /// Of what, in the plural.
+        /// What is limited, as a plural noun.
         what: &'static str,
         /// How long to wait.
         wait_ms: u64,
     },
-    /// The caller may not do it, or it does not fit the people that there are.
+    /// The caller lacks permission, or the request conflicts with the people that the cluster knows.
     #[error(transparent)]
     Denied(#[from] Denial),
-    /// No token.
+    /// The request has no token.
     #[error("this cluster has a token; pass it with --token-file or JAM_TOKEN, or run `jam login`")]
     Unauthenticated,
-    /// A wrong token.
+    /// The request has a wrong token.
     #[error("the token is wrong; ask the cluster's operator for the right one")]
     WrongToken,
-    /// A call between nodes without a peer token that this node knows; says what to do.
+    /// A call between nodes has no peer token that this node accepts. The message says what to do.
     #[error("{0}")]
     PeerToken(&'static str),
-    /// What only the leader itself may do.
+    /// Only the leader itself may do this.
     #[error("{0}")]
     Forbidden(String),
-    /// No such room, in the newest state.
+    /// The room does not exist in the latest state.
     #[error("there is no room {0}; `jam rooms` lists them")]
     RoomUnknown(RoomCode),
-    /// No such node.
+    /// The node does not exist.
     #[error("{0}")]
     NodeUnknown(String),
-    /// The feature level can't rise; the message names who holds it.
+    /// The feature level can't rise. The message says what holds it back.
     #[error("{0}")]
     LevelHeld(String),
     /// The cluster does not know a command yet.
@@ -95,23 +95,24 @@ pub enum ApiError {
         "the cluster does not know `{command}` yet: that needs feature level {needed}, and level {in_force} is in force; upgrade all nodes and, if the level is held, run `jam cluster feature-level raise`"
     )]
     LevelNeeded {
-        /// What the command is called.
+        /// The command's name.
         command: &'static str,
-        /// The level that it needs.
+        /// The level that the command needs.
         needed: FeatureLevel,
         /// The level that the cluster has.
         in_force: FeatureLevel,
     },
-    /// The node that is to do it does not answer. Nothing was changed.
+    /// The target node does not answer. Nothing was changed.
     #[error("{0}")]
     NodeSilent(String),
     /// The node is drained, or lacks something; the message says what. Nothing was changed.
     #[error("{0}")]
     NodeNotReady(String),
-    /// The log has given the place of the node that asks to a later one; says what to do. Goes to that node only.
+    /// The log has given the caller's node id to a later node. The message says what to do. Only the replaced node gets this
+    /// error.
     #[error("{0}")]
     NodeReplaced(String),
-    /// It was done several times in a row; the message says when it may be done again. Nothing was changed.
+    /// The action was repeated too often. The message says when it is allowed again. Nothing was changed.
     #[error("{0}")]
     TooSoon(String),
     /// The caller belongs to another cluster.
@@ -120,36 +121,36 @@ pub enum ApiError {
     /// The watcher did not read what it was sent.
     #[error("this watcher reads too slowly and was dropped; watch again from the last revision")]
     SlowWatcher,
-    /// The caller knows more than this node does yet.
+    /// The caller has seen this revision, which this node has not reached yet.
     #[error("this node is behind revision {0}; try another node")]
     Behind(u64),
-    /// A bug or a failed disk.
+    /// A bug or a disk failure occurred.
     #[error("{0}")]
     Internal(String),
-    /// What another node said, word for word.
+    /// Another node's error, passed on verbatim.
     #[error("{message}")]
     Relayed {
-        /// Its gRPC code.
+        /// The gRPC status code.
         grpc: Code,
-        /// Its stable code.
+        /// The stable error code.
         code: ErrorCode,
-        /// Its sentence.
+        /// The error message.
         message: String,
     },
 }
 
 impl ApiError {
-    /// The log answered with what does not fit the question.
+    /// Returns the internal error for an outcome that does not match the proposed operation.
     pub fn strange(outcome: &Outcome) -> Self {
         Self::Internal(format!("the log answered with {outcome:?}, which is a bug"))
     }
 
-    /// Whether what was asked for may have been done, and whether to repeat it may help.
+    /// Returns whether the request may have been applied, and whether a retry may help.
     pub fn kind(&self) -> ErrorKind {
         self.code().kind()
     }
 
-    /// After how many milliseconds to try again, if that is known.
+    /// Returns after how many milliseconds to retry, if that is known.
     pub fn wait_ms(&self) -> Option<u64> {
         match self {
             Self::TooFast { wait_ms } | Self::RateLimited { wait_ms, .. } => Some(*wait_ms),

@@ -1,4 +1,4 @@
-//! An error as an answer of plain HTTP: a status, the sentence, and the same headers as gRPC's metadata has.
+//! Errors as plain HTTP responses: a status code, the message, and the same headers as in gRPC's metadata.
 
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode};
@@ -7,17 +7,17 @@ use tonic::{Code, Status};
 
 use crate::error::api_error::{ApiError, WAIT_KEY};
 
-/// Why a request has no result, whichever part of the node said so.
+/// Why a request has no result, from whichever part of the node.
 #[derive(Clone, Debug)]
 pub struct HttpError {
     pub code: ErrorCode,
     pub message: String,
-    /// After how long to try again, if that is known.
+    /// How long to wait before a retry, if that is known.
     pub wait_ms: Option<u64>,
 }
 
 impl HttpError {
-    /// 429 and 503 may be repeated, 504 may have been applied, and all others are refusals.
+    /// Returns the HTTP status. 429 and 503 may be retried, 504 may have been applied, and all others are refusals.
     fn status(&self) -> StatusCode {
         match (self.code.grpc(), self.code.kind()) {
             (Code::Unauthenticated, _) => StatusCode::UNAUTHORIZED,

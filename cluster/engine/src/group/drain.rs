@@ -1,7 +1,7 @@
-//! Whether this node takes clients: not while it is drained or an outdated edge, and not once it stops.
+//! Decides whether this node accepts clients. It refuses them while it is drained, is an outdated edge, or is stopping.
 //!
-//! A drained node votes, stores songs and tells the time as ever. If it is elected, it hands over again. While nobody can take
-//! over, it leads and takes clients: the music comes first.
+//! A drained node still votes, stores songs and answers clock probes. If it is elected, it hands leadership over again. While no
+//! other node can take over, it leads and accepts clients, because playback has priority.
 
 use std::time::Duration;
 
@@ -11,28 +11,28 @@ use tokio::time::sleep;
 use crate::error::api_error::ApiError;
 use crate::group::shard::Group;
 
-/// Between two attempts of a drained leader to hand over.
+/// The interval between a drained leader's attempts to hand leadership over.
 const STEP_ASIDE_EVERY: Duration = Duration::from_secs(1);
-/// Between two checks of whether the lease of an edge has expired.
+/// The interval between checks of whether an edge's lease has expired.
 const CHECK_LEASE_EVERY: Duration = Duration::from_millis(200);
 /// Rooms and songs. A client still finds the other nodes here, and a page its files and its login.
 const REFUSED_PATHS: [&str; 5] =
     ["/jam.v1.Rooms/", "/jam.v1.Commands/", "/jam.v1.Songs/", "/jam.v1.Segments/", "/audio/"];
 
-/// What becomes of clients.
+/// How this node treats clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Intake {
-    /// They are served.
+    /// Clients are served.
     #[default]
     Open,
-    /// Their streams end, and their requests are refused.
+    /// Client streams end, and new requests are refused.
     Drained,
-    /// Their streams end, and what is under way is answered.
+    /// Client streams end, and requests in flight are still answered.
     Stopping,
 }
 
 impl Intake {
-    /// What a client is told that has to go.
+    /// Returns the error for a client that must switch to another node.
     pub fn farewell(self) -> ApiError {
         let state = if self == Self::Drained { "drained" } else { "stopping" };
         ApiError::Unavailable(format!("this node is {state}; use another node"))
@@ -44,13 +44,13 @@ impl Intake {
     }
 }
 
-/// Returns when clients have to go, with what they are told.
+/// Waits until this node stops accepting clients, and returns the error to send them.
 pub async fn closed(intake: &mut watch::Receiver<Intake>) -> ApiError {
     let closed = intake.wait_for(|intake| *intake != Intake::Open).await;
     closed.map_or(Intake::Stopping, |intake| *intake).farewell()
 }
 
-/// Keeps `intake` true for as long as the node runs.
+/// Keeps `intake` up to date for as long as the node runs.
 pub async fn follow(
     group: Group,
     mut stopping: watch::Receiver<bool>,

@@ -24,7 +24,7 @@ pub fn refuses(group: &Group, path: &str) -> bool {
     group.is_outdated() && !DIAGNOSTIC_PATHS.iter().any(|open| path.starts_with(open))
 }
 
-/// What an outdated edge tells its clients.
+/// Returns the error that an outdated edge sends to its clients.
 pub fn refusal() -> ApiError {
     ApiError::Unavailable(
         "this edge is outdated: it is cut off from the leader, or lags behind it; use another node"

@@ -1,12 +1,13 @@
-//! How a node finds its cluster, or founds one.
+//! Finds this node's cluster, or bootstraps a new one.
 //!
-//! A new cluster forms only when **all** the given peers say that their folders are empty; the one
-//! of the lowest place founds it. It first writes down the new cluster's id, then has each peer
-//! write it down too (*adopts* it), and only when all have done so begins the log. Whoever crashes
-//! on the way goes on from what is written down.
+//! A new cluster forms only when **all** configured peers report empty data folders. The peer with the lowest node id is the
+//! founder. It first persists the new cluster id, then has each peer persist it too (*adopts* the peer), and initializes the log
+//! only when all have done so. A node that crashes midway resumes from what it has persisted.
 //!
-//! An empty folder where a cluster exists is a lost disk: such a node votes again only as a new
-//! one, once an operator has said so (`jam cluster replace`).
+//! An empty data folder in an existing cluster means a lost disk. Such a node votes again only under a new Raft id, after an
+//! operator has run `jam cluster replace`.
+//!
+//! A "place" is the node id given by `--id`. It stays the same when a node is replaced, while the Raft id changes.
 
 mod contradicts;
 mod found;
@@ -45,39 +46,38 @@ use crate::raft::unfinished::finish_changes;
 use join::Entry;
 use service::PeerService;
 
-/// Between two rounds of asking the peers.
+/// The interval between rounds of querying the peers.
 const ROUND_EVERY: Duration = Duration::from_millis(250);
-/// For one answer.
+/// The timeout of one call to a peer.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
-/// Rounds in which members say that a place is not to be replaced before that is believed: one
-/// that lags may not have heard of it yet.
+/// Members must deny for this many rounds that this node id awaits a replacement. A lagging member may not know of it yet.
 const REFUSED_ROUNDS: u32 = 8;
-/// Rounds between two lines in the log about what is waited for.
+/// The number of rounds between log lines that say what this node is waiting for.
 const TELL_EVERY_ROUNDS: u32 = 20;
 
-/// The first such line comes after a second: whoever starts nodes by hand takes longer for the next one.
+/// The first such line comes after a second. An operator who starts nodes by hand takes longer than that to start the next one.
 const TELL_FIRST_ROUND: u32 = 4;
 
-/// Where in the data folder snapshots are that have not come whole.
+/// The subfolder of the data folder that holds partly received snapshots.
 const INCOMING_SNAPSHOTS: &str = "incoming-snapshots";
 
-/// Answers the log index of a state of which this node holds every song that it must; `None`: it lacks one. Asked before it
-/// may vote.
+/// Returns the log index of a state for which this node holds every required song, or `None` if it lacks one. It is called before
+/// the node may vote.
 pub type HoldsSongs = Arc<dyn Fn() -> BoxFuture<'static, Option<u64>> + Send + Sync>;
 
 /// Why a node can't start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The flags don't fit.
+    /// The flags are inconsistent.
     #[error("{0}")]
     Usage(String),
-    /// The data folder.
+    /// The data folder can't be used.
     #[error(transparent)]
     Folder(#[from] FolderError),
-    /// The log in it.
+    /// The Raft log in the data folder can't be used.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The folder is empty, and the cluster has begun.
+    /// The data folder is empty, but this node is a member of an existing cluster.
     #[error(
         "the cluster exists and node {place} is a member of it, but the data folder is empty: its disk was lost. Run \
          `jam --servers {servers} cluster replace {place}`, then start this again"
@@ -85,10 +85,10 @@ pub enum StartError {
     Replaced {
         /// The `--id` of this node.
         place: u64,
-        /// The other nodes.
+        /// The addresses of the other nodes, separated by commas.
         servers: String,
     },
-    /// The cluster has begun without this place.
+    /// The cluster exists and has no member with this node id.
     #[error(
         "the cluster exists and has no node {place}; check --id and --peers, or run `jam cluster add {place}` first"
     )]
@@ -96,7 +96,7 @@ pub enum StartError {
         /// The `--id` of this node.
         place: u64,
     },
-    /// Another node, or another process, is what this one was.
+    /// This node was replaced or removed, or another process runs as this node.
     #[error(transparent)]
     Unfit(#[from] Unfit),
     /// A peer will never be part of this cluster.
@@ -107,7 +107,7 @@ pub enum StartError {
     Raft(String),
 }
 
-/// A node's own part: its folder, and its way to the peers. Open before anything is served.
+/// The local side of a node: its data folder and its channels to the peers. Open it before serving anything.
 pub struct Local {
     world: World,
     config: GroupConfig,
@@ -115,24 +115,25 @@ pub struct Local {
     links: RaftChannels,
     running: Arc<OnceLock<Arc<PacedHandle>>>,
     unique: Arc<Unique>,
-    /// The folder holds a backup to found the cluster with.
+    /// Whether the data folder holds a backup to bootstrap the cluster from.
     has_seed: bool,
-    /// Whether the start waits for the disk.
+    /// Whether startup is waiting for the disk.
     #[doc(hidden)]
     pub disk_wait: DiskWait,
-    /// What this node advertises. It tells the leader of each change.
+    /// The addresses that this node advertises. It notifies the leader of each change.
     #[doc(hidden)]
     pub advertised: watch::Sender<Addresses>,
-    /// It was set up by `--found` or `--join`: it has no `--peers`, and stays a learner rather than make the number of voters even.
+    /// Whether the node was set up by `--found` or `--join`. Such a node has no `--peers`, and stays a learner rather than make
+    /// the number of voters even.
     #[doc(hidden)]
     pub is_managed: bool,
-    /// It was started with `--edge`.
+    /// Whether the node was started with `--edge`.
     #[doc(hidden)]
     pub expects_edge: bool,
 }
 
 impl Local {
-    /// Opens the data folder. Blocks for a moment.
+    /// Opens the data folder. Blocks briefly.
     pub fn open(world: &World, config: GroupConfig) -> Result<Self, StartError> {
         if !config.peers.contains_key(&config.place) {
             return Err(StartError::Usage(format!("--peers does not name node {}", config.place)));
@@ -166,7 +167,7 @@ impl Local {
         is_first && self.folder.identity().stage != Stage::Member
     }
 
-    /// The service for the peers. It must be served before `start` is awaited: peers ask.
+    /// Returns the gRPC service for peers. Serve it before awaiting `start`, because the peers query this node during formation.
     pub fn peer_service(&self) -> PeerServer<PeerService> {
         let founder = self.config.peers.keys().next().copied().unwrap_or(self.config.place);
         let running = self.running.clone();
@@ -229,7 +230,7 @@ impl Local {
         Ok(group)
     }
 
-    /// Opens the log and starts Raft on it. Also says whether the log is new.
+    /// Opens the log and starts Raft on it. Also returns whether the log is new.
     async fn start_raft(
         &self,
         own: &Identity,
@@ -271,7 +272,7 @@ impl Local {
         match started {
             Ok(handle) => Ok((Arc::new(handle), is_new)),
             Err(error) => {
-                // The reason to report is the first one, not that the store could not be closed either.
+                // Report the original error, even if closing the store fails too.
                 drop(store.close().await);
                 Err(StartError::Raft(error))
             }
@@ -294,7 +295,7 @@ impl Local {
         opened.map_err(|source| StoreError::Io { folder, source })
     }
 
-    /// Asks the peers until this folder belongs to a cluster.
+    /// Queries the peers until the data folder belongs to a cluster.
     async fn discover(&self) -> Result<(), StartError> {
         let mut refused = 0;
         let mut unknown = 0;
@@ -307,7 +308,7 @@ impl Local {
             if self.has_seed {
                 restore::expect_empty(&answers)?;
             }
-            // A peer that lags may name an id that was given before the latest one.
+            // A lagging peer may name an older Raft id, so take the highest.
             let waiting = answers.values().flatten().filter_map(waiting_id);
             let waiting = waiting.max_by_key(|(_, node)| *node);
             if let Some((cluster, node)) = waiting {
@@ -348,7 +349,7 @@ impl Local {
             if round % TELL_EVERY_ROUNDS == TELL_FIRST_ROUND {
                 self.log_silent(&answers);
             }
-            // An error means that the folder is gone, and with it this.
+            // An error means that the `Folder` was dropped, and this node with it.
             drop(tokio::time::timeout(ROUND_EVERY, adopted.changed()).await);
         }
         unreachable!("the rounds have no end")
@@ -362,7 +363,7 @@ impl Local {
         self.disk_wait.persevere(&self.world, &self.config.data, step).await.map(drop)
     }
 
-    /// What each peer says of itself, or why nothing is known of it.
+    /// Returns each peer's `Hello` reply, or the reason why there is none.
     async fn ask_all(&self) -> BTreeMap<u64, Result<HelloReply, String>> {
         let own = self.folder.identity();
         let asking = self.others().map(|(place, address)| async move {
@@ -405,7 +406,7 @@ impl Local {
     }
 }
 
-/// The cluster and the node id that wait for whoever asked.
+/// Returns the cluster id and the Raft id that are reserved for the caller of `Hello`, if there are any.
 fn waiting_id(answer: &HelloReply) -> Option<(Id, u64)> {
     let waits = answer.stage() == WireStage::Member && answer.replacement != 0;
     waits

@@ -1,10 +1,14 @@
-//! Any node takes any request: what only the leader can do is done there.
+//! Forwards requests to the leader, so that any node can accept any request.
 //!
-//! An attempt ends in one of three ways: done, surely not taken, or lost. What was not taken is tried
-//! again until the deadline, and is then refused; it is refused at once when the majority is known to be gone. What was lost is tried again until the deadline
-//! (every proposal may be repeated: sessions number their commands, and the other operations say
-//! the same thing twice), and is then *unknown*, never failed. So is what a later attempt is told of itself alone: the
-//! session that it does not find may have been closed since the lost attempt was applied in it.
+//! An attempt ends in one of three ways: done, definitely not accepted, or lost.
+//!
+//! A request that was not accepted is retried until the deadline, and then refused. It is refused at once if the majority is
+//! known to be gone.
+//!
+//! A lost attempt is also retried until the deadline, after which the outcome is *unknown*, never failed. Every proposal is safe
+//! to repeat: sessions number their commands, and the other operations are idempotent. The outcome is also unknown if a retry is
+//! rejected for a reason that applies only to the retry. For example, the session that it does not find may have been closed
+//! after the lost attempt was applied.
 
 pub mod allowed;
 pub mod answer;
@@ -37,16 +41,16 @@ use crate::net::peers::{NodeChannels, judge};
 use crate::task::fair::Sender;
 use crate::task::request;
 
-/// As long as a client may ask for; a node that passes its request on asks for no more.
+/// The longest timeout that a client may request. A node that forwards its request asks for no more.
 pub const TIMEOUT_MAX: Duration = Duration::from_secs(30);
-/// How long a request is tried at a leader that can't take it for another reason than an election: another node may do
-/// better.
+/// How long a request is retried at a leader that is unavailable for a reason other than an election. After that, the client may
+/// do better at another node.
 const UNAVAILABLE_TIMEOUT: Duration = Duration::from_millis(500);
-/// How long a leader may take to confirm that it still leads, for a node that reads.
+/// How long a leader may take to confirm its leadership for a read on another node.
 pub const BARRIER_TIMEOUT: Duration = Duration::from_millis(500);
-/// Between two attempts, if nothing else wakes.
+/// The interval between attempts, unless a status change triggers one earlier.
 const RETRY_EVERY: Duration = Duration::from_millis(5);
-/// Between two looks at how far this node has come.
+/// The interval between checks of this node's applied index.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Proposes and reads at the leader, wherever it is. Cheap to clone.
@@ -60,7 +64,7 @@ pub struct Forwarder {
     confirm: Arc<OnceLock<deferred::Confirm>>,
 }
 
-/// What an attempt that was lost may have done.
+/// What a lost attempt may have done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestKind {
     /// It may have changed something.
@@ -77,16 +81,16 @@ pub enum Leader {
     There(LeaderEndpoint),
 }
 
-/// The way to a leader elsewhere.
+/// The address of a remote leader, and a channel to it.
 pub struct LeaderEndpoint {
-    /// Its address.
+    /// The leader's peer address.
     pub address: String,
-    /// The shared channel to it.
+    /// The shared channel to the leader.
     pub channel: Channel,
 }
 
 impl Forwarder {
-    /// For the group of the cluster `cluster_id`.
+    /// Creates a forwarder for the Raft group of the cluster `cluster_id`.
     pub fn new(
         group: Group,
         links: Arc<NodeChannels>,
@@ -98,7 +102,7 @@ impl Forwarder {
         Self { group, links, metrics, queues, cluster_id, confirm: Arc::default() }
     }
 
-    /// Channels to the other nodes.
+    /// Returns the channels to the other nodes.
     pub fn links(&self) -> &NodeChannels {
         &self.links
     }
@@ -151,7 +155,7 @@ impl Forwarder {
         Ok(proposed?)
     }
 
-    /// Returns when this node has applied all that was acknowledged anywhere before the call.
+    /// Waits until this node has applied everything that any node acknowledged before the call.
     pub async fn catch_up(&self, timeout: Duration) -> Result<(), ApiError> {
         let deadline = Instant::now() + self.group.distance().allow_for(timeout);
         let goal = self
@@ -188,8 +192,8 @@ impl Forwarder {
         Ok(self.group.status().applied)
     }
 
-    /// Makes `attempt`s at the leader until one is done or refused, the majority is known to be gone or the deadline is
-    /// there. An attempt is given up as lost when its leader is not the leader any more.
+    /// Runs `attempt` against the leader until it succeeds or is refused, the majority is known to be gone, or the deadline
+    /// passes. An attempt counts as lost when the leader changes while it is in flight.
     pub async fn at_leader<T, F, Fut>(
         &self,
         kind: RequestKind,
@@ -203,7 +207,7 @@ impl Forwarder {
         self.attempt(kind, deadline, &mut false, attempt).await
     }
 
-    /// As [`Self::at_leader`]; `lost` says afterwards whether one of the attempts was lost.
+    /// Like [`Self::at_leader`], but also sets `lost` if one of the attempts was lost.
     async fn attempt<T, F, Fut>(
         &self,
         kind: RequestKind,
@@ -236,7 +240,7 @@ impl Forwarder {
                 Err(refusal) => refusal,
             };
             let refusal = match (refusal.kind(), kind) {
-                // What refuses it now did not see an attempt that was lost before.
+                // This refusal says nothing about an earlier attempt that was lost.
                 (ErrorKind::Refused, _) => {
                     return Err(if *lost { ApiError::Unknown } else { refusal });
                 }
@@ -264,8 +268,8 @@ impl Forwarder {
         }
     }
 
-    /// The answer, if there is to be no further attempt after one that ended in `refusal`. `lost`: an attempt was lost.
-    /// `is_over`: there is no time for a further one.
+    /// Returns the final error after an attempt that ended in `refusal`, or `None` to retry. `lost` says whether any attempt was
+    /// lost, and `is_over` whether the time for retries has run out.
     fn last_word(&self, refusal: ApiError, lost: bool, is_over: bool) -> Option<ApiError> {
         if lost {
             return is_over.then_some(ApiError::Unknown);
@@ -282,7 +286,7 @@ impl Forwarder {
     }
 
     fn leader(&self, status: &GroupStatus) -> Result<Leader, ApiError> {
-        // Such a node hears of no election, so whom it knows as the leader gets old.
+        // A stalled node without contact learns of no elections, so the leader that it knows may be stale.
         if let Some(stall) = self.group.stall().filter(|_| !self.group.contact().is_live()) {
             return Err(ProposeError::Stalled(stall).into());
         }
@@ -297,8 +301,8 @@ impl Forwarder {
     }
 }
 
-/// What a room or the state has rejected is a line at `info`, and all else one at `debug`: what was refused is told at `info` by
-/// whoever answers the client.
+/// Logs a rejection by a room or by the state at `info`, and everything else at `debug`. Refusals are logged at `info` by the
+/// code that answers the client.
 fn log_outcome(about: About, outcome: &Result<Outcome, ApiError>, took: Duration) {
     let About { what, session, room } = about;
     let session = session.map(display);
@@ -324,13 +328,13 @@ fn log_outcome(about: About, outcome: &Result<Outcome, ApiError>, took: Duration
 }
 
 async fn leader_changed(statuses: &mut watch::Receiver<GroupStatus>, leader: Option<u64>) {
-    // An error means that the group has stopped: then nothing changes any more.
+    // An error means that the group has stopped, so the leader will never change.
     if statuses.wait_for(|status| status.leader != leader).await.is_err() {
         std::future::pending::<()>().await;
     }
 }
 
-/// The outcome of several attempts, from that of the last one and whether an earlier one was lost.
+/// Returns the overall outcome, given that of the last attempt and whether an earlier attempt was lost.
 fn with_earlier(outcome: Result<Outcome, ApiError>, lost: bool) -> Result<Outcome, ApiError> {
     match outcome {
         Ok(outcome) if lost && !outcome.settles_earlier_attempts() => Err(ApiError::Unknown),
@@ -371,7 +375,7 @@ mod tests {
                 "{outcome:?}"
             );
         }
-        // The session keeps what the room said, so it holds for each attempt.
+        // The session stores the room's reply, so that reply holds for every attempt.
         let judged = rejected(Rejection::NoHistory);
         assert_eq!(with_earlier(Ok(judged.clone()), true), Ok(judged));
         let opened = Outcome::SessionOpened { existed: Some(true) };

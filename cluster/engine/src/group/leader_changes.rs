@@ -1,8 +1,8 @@
-//! How often the leader changed lately, and whether an operator may move it again.
+//! Counts leader changes, and limits how often an operator may transfer leadership.
 //!
-//! A change of the leader takes each listener's reference away for a moment. One is nothing; a row of them, faster than
-//! clocks are compared, leaves no node that knows the time well enough to continue it. Every node sees every change, so the
-//! limit holds wherever the request goes, and needs no log.
+//! A leader change briefly removes every listener's time reference. A single change is harmless. But if changes follow each other
+//! faster than clocks are compared, no node knows the shared time well enough to continue it. Every node sees every change, so
+//! the limit holds on whichever node receives the request, and needs no log entry.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,12 +14,12 @@ use crate::group::shard::Group;
 use crate::metrics::Page;
 use crate::task::bucket::Bucket;
 
-/// An operator who moves the leader away from one machine after the other does it as often, and no more.
+/// The burst limit: just enough for an operator who moves leadership away from one machine after another.
 const MOVES_AT_ONCE: u32 = 3;
-/// A listener is in step with a new leader within a second; time that is compared for this long bears another change.
+/// A listener syncs to a new leader within a second. After this long, the clocks can tolerate another change.
 const MOVE_EVERY: Duration = Duration::from_secs(10);
 
-/// The changes of the leader that this node has seen.
+/// The leader changes that this node has seen.
 #[derive(Debug)]
 pub struct LeaderChanges {
     allowance: Mutex<Bucket>,
@@ -34,7 +34,7 @@ impl Default for LeaderChanges {
 }
 
 impl LeaderChanges {
-    /// Counts them, until the node stops.
+    /// Counts leader changes until the node stops.
     pub async fn count(&self, group: Group) {
         let mut changes = group.status_changes();
         let mut last = None;
@@ -54,18 +54,18 @@ impl LeaderChanges {
         }
     }
 
-    /// After how long the leader may be moved again.
+    /// Returns how long to wait before leadership may be transferred again.
     pub fn wait(&self, now: Instant) -> Duration {
         self.lock().wait(1, now)
     }
 
-    /// Writes how many there were.
+    /// Adds the number of leader changes to the metrics page.
     pub fn tell(&self, page: &mut Page) {
         let help = "Changes of the leader that this node has seen.";
         page.counter("jam_server_leader_changes_seen_total", help, self.seen.load(Relaxed));
     }
 
-    /// An election counts too, and is never refused: then nothing is left, and nothing is owed.
+    /// Records a leader change. Elections count too, but can't be refused: if the allowance is empty, it just stays empty.
     fn moved(&self, now: Instant) {
         self.seen.fetch_add(1, Relaxed);
         self.lock().take(1, now);
@@ -89,7 +89,7 @@ mod tests {
             moves.moved(now);
         }
         assert_eq!(moves.wait(now), MOVE_EVERY);
-        // Elections while it is so make nobody wait longer.
+        // Elections do not extend the wait while the allowance is empty.
         moves.moved(now);
         assert_eq!(moves.wait(now), MOVE_EVERY);
         assert_eq!(moves.wait(now + MOVE_EVERY), Duration::ZERO);

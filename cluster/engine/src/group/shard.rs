@@ -52,30 +52,32 @@ use crate::raft::type_config::PacedTypes;
 use crate::task::opaque::Opaque;
 use crate::task::poll;
 
-/// Between two looks at whether Raft still runs.
+/// The interval between checks of whether Raft still runs.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// For building and storing a snapshot.
+/// The timeout for building and storing a snapshot.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
-/// Between two requests for one: Raft ignores them while it builds one, which may end below what is asked for.
+/// The interval between snapshot requests. Raft ignores a request while it builds a snapshot, and that one may end below the
+/// requested index.
 const SNAPSHOT_ASK_EVERY: Duration = Duration::from_millis(250);
 
-/// The leader's clock, as proposals are stamped with it.
+/// The leader's view of time and of listener presence, with which it stamps proposals.
 pub trait Stamper: Send + Sync {
-    /// Shared time now.
+    /// Returns the current shared time.
     fn now(&self) -> SharedTime;
-    /// How far ahead a command for `room` is announced; `foreseen`: listeners have what it brings.
+    /// Returns the lead time of a command for `room`. `foreseen` says whether listeners already have the audio that it plays.
     fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks;
     /// Whether the clock epoch that this node is opening starts from a clock that never stopped.
     fn opens_running_clock(&self) -> bool {
         false
     }
-    /// Whether it is known that the cluster had a leader a moment ago. If not, a stamp could use up the queues of an outage.
+    /// Whether the cluster is known to have had a leader a moment ago. If not, a new timestamp could make rooms skip through
+    /// their queues by the length of an outage.
     fn is_current(&self) -> bool {
         true
     }
-    /// How many people listen to `room`; `None`: that is not known yet.
+    /// Returns how many people listen to `room`, or `None` if that is not known yet.
     fn people(&self, room: &RoomCode) -> Option<usize>;
-    /// How many of `people` do not listen to `room`.
+    /// Returns how many of `people` do not listen to `room`.
     fn absent(&self, _room: &RoomCode, _people: &[Author]) -> usize {
         0
     }
@@ -92,10 +94,10 @@ pub trait Stamper: Send + Sync {
 /// Why a proposal got no outcome.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// Not applied here: another node leads, if one is known. Never applied.
+    /// This node is not the leader. Never applied.
     #[error("this node does not lead")]
     NotLeader {
-        /// Its id and address.
+        /// The Raft id and the address of the leader, if one is known.
         leader: Option<(u64, String)>,
     },
     /// No majority answers. Never applied.
@@ -110,10 +112,10 @@ pub enum ProposeError {
     /// This node waits for its disk. Never applied.
     #[error("the node can't write its log: {0}; an operator has to free space or repair its disk")]
     Stalled(String),
-    /// It is above the limit of one operation. Never applied.
+    /// The operation exceeds the size limit. Never applied.
     #[error("an operation of {bytes} bytes is above the limit of {OPERATION_BYTES_MAX} bytes")]
     TooLarge {
-        /// What it has.
+        /// The operation's encoded size.
         bytes: usize,
     },
     /// The deadline passed; it may still be applied.
@@ -150,12 +152,12 @@ struct Inner {
     statuses: watch::Receiver<GroupStatus>,
     reads: Reads,
     edge_lease: watch::Sender<Option<EdgeLease>>,
-    /// Until when requests wait for the first rise of the feature level.
+    /// The deadline until which requests wait for the first rise of the feature level.
     first_raise: OnceLock<tokio::time::Instant>,
 }
 
 impl Group {
-    /// A group whose Raft runs.
+    /// Wraps a running Raft instance and spawns its background tasks.
     pub(crate) fn new(
         handle: Arc<PacedHandle>,
         folder: Arc<Folder>,
@@ -190,7 +192,7 @@ impl Group {
         self.inner.handle.own.cluster.expect("Raft starts only in a cluster")
     }
 
-    /// What names the data folders of the members, this node's first. Nodes tell it to nobody else.
+    /// Returns the incarnation ids of the members' data folders, this node's first. Nodes never reveal them to outsiders.
     pub fn folders(&self) -> Vec<[u8; 16]> {
         let own = self.inner.handle.own.incarnation.0;
         let others = self.inner.handle.folders().into_iter().filter(|folder| *folder != own);
@@ -208,7 +210,7 @@ impl Group {
         self.inner.proposals.submit(op, timeout, true, self.status_changes()).await
     }
 
-    /// Looks at the state. Keep it short: applying waits.
+    /// Runs `look` on the replicated state. Keep it short, because it blocks applying.
     pub fn read<T>(&self, look: impl FnOnce(&Shard) -> T) -> T {
         look(&self.inner.handle.state.read().shard)
     }
@@ -219,13 +221,14 @@ impl Group {
         look(state.applied.map_or(0, |applied| applied.index), &state.shard)
     }
 
-    /// Where the group stands now.
+    /// Returns the group's current status.
     pub fn status(&self) -> GroupStatus {
         let handle = &self.inner.handle;
         handle.status(&handle.raft.metrics().borrow_watched())
     }
 
-    /// The status without the members, whose number does not add to its cost, and the log index of the membership.
+    /// Returns the status without the members, and the log index of the membership. The cost does not grow with the number of
+    /// members.
     #[doc(hidden)]
     pub fn brief_status(&self) -> (GroupStatus, u64) {
         let handle = &self.inner.handle;
@@ -235,13 +238,13 @@ impl Group {
         (handle.brief_status(&metrics), membership)
     }
 
-    /// Whether this node hears a live leader: as a follower from that leader, as the leader from a majority.
+    /// Returns how recently this node had contact: as a follower with the leader, or as the leader with a majority.
     pub fn contact(&self) -> Contact {
         let handle = &self.inner.handle;
         contact::judge(handle.heard.silent_for(Instant::now()), handle.election_max())
     }
 
-    /// Room on the disk where Raft keeps its own.
+    /// Returns the free-space accounting of the disk that holds Raft's files.
     pub fn disk_room(&self) -> DiskRoom {
         self.inner.handle.snapshots.room.clone()
     }
@@ -251,7 +254,7 @@ impl Group {
         self.inner.handle.election_max()
     }
 
-    /// How far away the farthest voter is.
+    /// Returns the round-trip time to the farthest voter.
     #[doc(hidden)]
     pub fn distance(&self) -> &Arc<Distance> {
         &self.inner.handle.pace().distance
@@ -263,12 +266,14 @@ impl Group {
         self.inner.handle.timeout_for(node, near)
     }
 
-    /// Whether the majority of the nodes is known to be gone. While it is not, an election is under way or about to be.
+    /// Whether the majority of the nodes is known to be gone. If it is not and there is no leader, an election is under way or
+    /// about to start.
     pub fn lacks_majority(&self) -> bool {
         self.inner.handle.lacks_majority()
     }
 
-    /// Whether this node has applied what was committed when it started: as far as the first leader said, or as the leader itself.
+    /// Whether this node has applied what was committed when it started. A follower goes by the first leader that it heard, and a
+    /// leader by its own log.
     pub fn has_caught_up(&self) -> bool {
         let applied = self.inner.handle.state.read().applied.map_or(0, |applied| applied.index);
         let status = self.status();
@@ -276,16 +281,16 @@ impl Group {
         leads || self.inner.handle.heard.has_caught_up(applied)
     }
 
-    /// Wakes at each change of term, leader, lease or membership.
+    /// Returns a receiver that wakes at each change of term, leader, lease or membership.
     pub fn status_changes(&self) -> watch::Receiver<GroupStatus> {
         self.inner.statuses.clone()
     }
 
-    /// Builds a snapshot of what is applied now, or more. Answers the last log index that is in it for certain.
+    /// Builds a snapshot of at least what is applied now. Returns the last log index that it is certain to contain.
     pub async fn snapshot(&self) -> Result<u64, ProposeError> {
         let raft = &self.inner.handle.raft;
         let mut metrics = raft.metrics();
-        // From the state: the metrics may not have caught up with what was acknowledged a moment ago.
+        // Read the index from the state, because the metrics may lag behind what was just acknowledged.
         let goal = self.inner.handle.state.read().applied;
         let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
         while metrics.borrow_watched().snapshot < goal {
@@ -297,36 +302,36 @@ impl Group {
             let built = async {
                 while metrics.borrow_watched().snapshot < goal {
                     if metrics.changed().await.is_err() {
-                        // Raft has stopped; asking again tells why.
+                        // Raft has stopped. The next snapshot request returns the reason.
                         return;
                     }
                 }
             };
-            // Late or not, the next look finds what is true.
+            // A timeout needs no handling, because the loop checks again.
             let _ = timeout(SNAPSHOT_ASK_EVERY, built).await;
         }
         Ok(goal.map_or(0, |goal| goal.index))
     }
 
-    /// Builds a snapshot, and has all log entries in it removed. A follower that lacks one of them gets the snapshot.
+    /// Builds a snapshot and purges the log entries that it covers. A follower that lacks one of them receives the snapshot.
     pub async fn snapshot_and_purge(&self) -> Result<(), ProposeError> {
         let index = self.snapshot().await?;
         let purged = self.inner.handle.raft.trigger().purge_log(index).await;
         purged.map_err(|fatal| self.inner.leading.stopped(&fatal))
     }
 
-    /// Takes the members whose places the log has vacated out of the membership. Leader only.
+    /// Removes from the membership the members whose node ids the log has vacated. Leader only.
     pub async fn finish_removals(&self) -> Result<(), Status> {
         self.inner.handle.finish_removals().await
     }
 
-    /// Commits where nodes reach the member `id`, if it answers there. Answers where clients reach it. Leader only.
+    /// Commits `address` as the peer address of the member `id`, if it answers there. Returns its client address. Leader only.
     pub async fn move_member(&self, id: u64, address: &str) -> Result<String, ApiError> {
         Ok(self.inner.handle.move_member(id, address).await?.clients)
     }
 
-    /// Returns when Raft has stopped by itself, with the reason as a sentence: its disk has lost data, the log was written by a
-    /// newer build, this node must not go on, or a bug.
+    /// Waits until Raft has stopped by itself, and returns the reason as a sentence. The causes are data loss on disk, a log
+    /// written by a newer build, a node that must not continue, and bugs.
     pub async fn failed(&self) -> String {
         let mut fault = self.inner.handle.store.health();
         let mut statuses = self.status_changes();
@@ -336,7 +341,7 @@ impl Group {
             if let Some(reason) = self.failure() {
                 return reason;
             }
-            // The metrics change with every commit, and this is for once in a node's life.
+            // Do not watch the metrics: they change with every commit, while a failure happens at most once.
             tokio::select! {
                 Ok(()) = fault.changed() => {}
                 changed = statuses.changed(), if is_running => is_running = changed.is_ok(),
@@ -345,7 +350,7 @@ impl Group {
         }
     }
 
-    /// Why Raft has stopped by itself, if it has: a sentence.
+    /// Returns the reason as a sentence if Raft has stopped by itself.
     pub fn failure(&self) -> Option<String> {
         let handle = &self.inner.handle;
         if let Some(reason) = handle.given_up.get().map(String::as_str).or(handle.state.newer()) {
@@ -365,7 +370,7 @@ impl Group {
         self.inner.leading.stopping.load(Ordering::Acquire)
     }
 
-    /// Hands leadership over if it still must be, stops Raft and closes the store.
+    /// Hands leadership over if this node still leads, stops Raft and closes the store.
     pub async fn shutdown(&self) {
         if self.inner.leading.stopping.swap(true, Ordering::AcqRel) {
             return;
@@ -380,7 +385,7 @@ impl Group {
         }
     }
 
-    /// Puts into a call to the member `node` who calls whom, so that it can be sure.
+    /// Adds the header that identifies caller and callee to a call to the member `node`, so that the receiver can verify both.
     pub fn sign(&self, node: u64, metadata: &mut MetadataMap) -> Result<(), Status> {
         let handle = &self.inner.handle;
         let target = handle.node(node);
@@ -395,7 +400,7 @@ impl Group {
         self.inner.handle.caller(metadata).map(drop)
     }
 
-    /// The data folder's own place and stage, for status.
+    /// Returns the formation stage of this node's data folder.
     pub fn stage(&self) -> Stage {
         self.inner.folder.identity().stage
     }

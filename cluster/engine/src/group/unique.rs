@@ -1,13 +1,12 @@
-//! That one process alone runs as this node, and that the node is still a member.
+//! Checks that only one process runs as this node, and that the node is still a member.
 //!
-//! A node that was replaced may come back with its old disk, and a data folder may be copied: both look healthy, and both
-//! may vote where they must not. So a process says to its peers that it runs, before its Raft starts and now and then
-//! afterwards, and hears from them whether another node votes in its place, and whether another process of its data
-//! folder runs. Of two, the one that began later ends ([`callers`] tells how that is made sure of, [`evidence`] what is
-//! concluded).
+//! A replaced node may come back with its old disk, and a data folder may be copied. Both look healthy, and both may vote when
+//! they must not. So a process announces itself to its peers before it starts Raft, and periodically afterwards. The replies say
+//! whether another node votes under its node id, and whether another process runs with the same data folder. Of two such
+//! processes, the one that started later stops. [`callers`] describes the protocol, and [`evidence`] the decision.
 //!
-//! What can't be prevented: two processes of one folder that don't reach each other run for as long as no peer reaches
-//! both. A peer that does not answer refuses nobody.
+//! One case can't be prevented: two processes of one data folder that can't reach each other both keep running for as long as no
+//! peer reaches both. A peer that does not answer never makes a process stop.
 
 pub(crate) mod callers;
 pub mod evidence;
@@ -29,24 +28,25 @@ use crate::task::poll;
 use callers::{Callers, PROCESSES_MAX, Process, Word};
 use evidence::{Evidence, Unfit};
 
-/// For the peers' answers before Raft starts. One that answers at all does so well within it.
+/// The timeout of the round before Raft starts. A peer that answers at all does so well within it.
 const FIRST_TIMEOUT: Duration = Duration::from_millis(500);
-/// For their answers later on.
+/// The timeout of later rounds.
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// Between two rounds of asking.
+/// The interval between rounds of querying the peers.
 const ROUND_EVERY: Duration = Duration::from_secs(10);
-/// The same, while it is not settled whether another process of the folder lives.
+/// The interval while it is unsettled whether another process of this data folder is alive.
 const UNSETTLED_ROUND_EVERY: Duration = Duration::from_millis(2500);
-/// So long after the start of a process: after that the other one would have asked, too, if it lived.
+/// How long after its start a process uses the shorter interval. By then a live rival would have queried the peers too.
 const UNSETTLED_FOR: Duration = Duration::from_secs(15);
-/// The first round after Raft has started: two processes that started together meet here.
+/// The delay of the first round after Raft has started. It detects two processes that started together.
 const FIRST_ROUND_AFTER: Duration = Duration::from_secs(1);
 /// A superseded node asks early after this much silence from the leader, before `jam host` reports a lost quorum.
 const CUT_OFF_AFTER: Duration = Duration::from_secs(1);
-/// A process that is told that it stays over another one asks again at once, which tells the peer that it has read that.
+/// The most calls to one peer in a round. A process that learns that it wins against another one calls again at once, to
+/// acknowledge that.
 const ASK_AGAIN_MAX: usize = 4;
 
-/// What a process knows of itself and of others that run as members.
+/// What this process knows about itself and about the other processes that run as members.
 pub struct Unique {
     process: Id,
     began: Instant,
@@ -61,13 +61,13 @@ struct State {
 }
 
 impl Unique {
-    /// Of the process that starts now.
+    /// Creates the state for a process that starts now.
     pub fn begin() -> Self {
         Self { process: Id::random(), began: Instant::now(), state: Mutex::default() }
     }
 
-    /// Puts into the answer to a `Hello` which process answers, and what it knows of the one that asks, if that is one of
-    /// a member and this node's Raft runs.
+    /// Adds this process's id to a `Hello` reply. If Raft runs here and the caller identified its process, also adds what this
+    /// node knows about the caller.
     pub fn answer(&self, asks: &HelloRequest, raft: Option<&Arc<Handle>>, reply: &mut HelloReply) {
         self.answer_with(asks, raft, reply);
     }
@@ -89,7 +89,7 @@ impl Unique {
         let (Some(process), Some(folder)) = (asked, Id::from_wire(&asks.incarnation)) else {
             return;
         };
-        // One that ends speaks for nobody any more.
+        // A process that is stopping no longer reports on others.
         if process.id == self.process || handle.given_up.get().is_some() {
             return;
         }
@@ -114,7 +114,7 @@ impl Unique {
             report.set_claim(claim);
         } else {
             report.holder = handle.voter_at(asks.place).unwrap_or(0);
-            // By its id: a member that lags does not know the folder of a new node either.
+            // Decide by the Raft id, because a lagging member does not know the data folder of a new node either.
             let is_superseded =
                 asks.node != 0 && handle.state.read().shard.is_superseded(asks.node);
             report.is_removed = report.holder == 0 && is_superseded;
@@ -122,7 +122,8 @@ impl Unique {
         reply.folder = Some(report);
     }
 
-    /// A process that meets another one of its own folder is a member to both: it hears itself as it hears that one.
+    /// Records a call from this process to itself. When another process of the same data folder calls, this one acts as the
+    /// arbitrating member for both.
     fn hear_itself(&self, state: &mut State, folder: Id) {
         for _ in 0..ASK_AGAIN_MAX {
             let stays_over = state.evidence.stays_over();
@@ -135,7 +136,7 @@ impl Unique {
         }
     }
 
-    /// Since this process started, which is also the clock that it goes by.
+    /// Returns the time since this process started. It also serves as this process's clock.
     fn age_ms(&self) -> i64 {
         i64::try_from(self.began.elapsed().as_millis()).unwrap_or(i64::MAX)
     }
@@ -145,32 +146,32 @@ impl Unique {
     }
 }
 
-/// Asks on behalf of one process.
+/// Queries the peers on behalf of one process.
 #[derive(Clone)]
 pub struct Asker {
-    /// What it knows.
+    /// What the process has learned so far.
     pub unique: Arc<Unique>,
-    /// Its flags.
+    /// The node's configuration.
     pub config: GroupConfig,
-    /// Its way to the peers.
+    /// The channels to the peers.
     pub links: RaftChannels,
-    /// Who it is.
+    /// The node's identity.
     pub own: Identity,
 }
 
 impl Asker {
-    /// Before Raft starts: asks everybody at the same time, and no longer than half a second.
+    /// Queries all peers concurrently, for at most half a second. Call it before Raft starts.
     pub async fn ask_first(&self) -> Result<(), Unfit> {
         match self.own.stage {
             Stage::Member => {
                 self.round(self.addresses(BTreeSet::new()), FIRST_TIMEOUT).await.map_or(Ok(()), Err)
             }
-            // It has promised nothing yet.
+            // The node has made no Raft promises yet.
             Stage::Empty | Stage::Forming | Stage::Joining => Ok(()),
         }
     }
 
-    /// While Raft runs: asks again and again. Ends with Raft, which it stops if this node must not go on.
+    /// Queries the peers periodically for as long as Raft runs. Stops Raft if this node must not continue.
     pub async fn keep_asking(self, raft: Weak<Handle>) {
         self.keep_asking_with(raft).await;
     }
@@ -178,14 +179,14 @@ impl Asker {
     pub(super) async fn keep_asking_with(self, raft: Weak<Handle<impl TypeConfig>>) {
         let mut pause = FIRST_ROUND_AFTER;
         loop {
-            // So that nodes that started together do not ask together.
+            // The jitter keeps nodes that started together from querying at the same time.
             let jittered = pause.mul_f64(rand::random_range(0.7..1.0));
             _ = timeout(jittered, self.until_cut_off(&raft)).await;
             let Some(addresses) = self.addresses_known_to(&raft) else { return };
             let concluded = self.round(addresses.clone(), TIMEOUT).await;
             let Some(handle) = raft.upgrade() else { return };
             if handle.heard.is_alone() {
-                // It has only called itself, and that connection's pings would keep it awake.
+                // A single node has only called itself, and that connection's pings would keep it awake.
                 addresses.iter().for_each(|address| self.links.close(address, Traffic::Quick));
             }
             if let Some(unfit) = concluded {
@@ -217,7 +218,8 @@ impl Asker {
         Some(self.addresses(raft.upgrade()?.addresses()))
     }
 
-    /// Where members may be reached, and this node itself: another process that answers there runs as this node.
+    /// Returns all addresses at which members may be reached. This node's own is included, because another process that answers
+    /// there runs as this node.
     fn addresses(&self, members: BTreeSet<String>) -> BTreeSet<String> {
         let mut addresses: BTreeSet<String> = self.config.peers.values().cloned().collect();
         addresses.insert(self.config.addresses.peers.clone());
@@ -225,7 +227,7 @@ impl Asker {
         addresses
     }
 
-    /// Asks them all at the same time, and concludes from all that was heard until now.
+    /// Queries all addresses concurrently, and decides from all evidence so far whether this node must stop.
     async fn round(&self, addresses: BTreeSet<String>, ttl: Duration) -> Option<Unfit> {
         self.unique.lock().unsettled = false;
         join_all(addresses.iter().map(|address| timeout(ttl, self.ask(address, ttl)))).await;
@@ -261,7 +263,7 @@ impl Asker {
         }
     }
 
-    /// Notes an answer. True: it says that this process stays, and the one who gave it is to know that it was read.
+    /// Records a reply. Returns true if it says that this process wins, which must be acknowledged to the peer that sent it.
     fn heard(&self, address: &str, reply: &HelloReply) -> bool {
         let Some(process) = Id::from_wire(&reply.process) else { return false };
         if process == self.unique.process

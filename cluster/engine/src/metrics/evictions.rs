@@ -1,4 +1,4 @@
-//! Sessions that were closed to make room for others: counted for the metrics, and logged now and then.
+//! Counts the sessions that were closed to make room for others, and logs them periodically.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
@@ -7,14 +7,14 @@ use prometheus::{IntCounter, IntCounterVec};
 
 use crate::metrics::{Page, counters};
 
-/// What this node applied since it started, entries that it applied before its start and again after it included.
+/// The evictions that this node has applied since it started, including those in entries that it replayed.
 #[derive(Debug)]
 pub struct Evictions {
-    /// By kind.
+    /// The evictions by kind.
     total: IntCounterVec,
     never_used: IntCounter,
     idle: IntCounter,
-    /// Of both, how many the log was told of.
+    /// How many evictions of either kind have been logged.
     logged: AtomicU64,
 }
 
@@ -35,7 +35,7 @@ impl Default for Evictions {
 }
 
 impl Evictions {
-    /// A session was closed.
+    /// Counts one evicted session.
     pub fn note(&self, evicted: Evicted) {
         match evicted {
             Evicted::NeverUsed => self.never_used.inc(),
@@ -43,8 +43,8 @@ impl Evictions {
         };
     }
 
-    /// Logs what came since the last call, if anything did. Called once a second: a flood of sessions must not become a
-    /// flood of lines.
+    /// Logs the evictions since the last call, if there were any. It is called once a second, so that a flood of sessions does
+    /// not flood the log.
     pub fn log(&self) {
         let never_used = self.never_used.get();
         let idle = self.idle.get();
@@ -60,7 +60,7 @@ impl Evictions {
         }
     }
 
-    /// Writes the counters.
+    /// Adds the counters to `page`.
     pub fn write(&self, page: &mut Page) {
         page.add(&self.total);
     }

@@ -1,7 +1,7 @@
-//! What a log may say of an operation: its kind, and short hashes of the session and the room.
+//! The details of an operation that may be logged: its kind, and short hashes of its session and its room.
 //!
-//! Room codes and session ids let whoever knows them in, so a log never has them whole. A short hash is enough to find the
-//! lines of one room, and the same on every node.
+//! Room codes and session ids grant access, so they are never logged in full. A short hash is enough to find the lines of one
+//! room, and is the same on every node.
 
 use std::fmt;
 
@@ -13,12 +13,12 @@ use jam_proto::wire::log::v1::log_entry::Op;
 pub struct ShortHash([u8; 4]);
 
 impl ShortHash {
-    /// Of a room's code.
+    /// Hashes a room code.
     pub fn of_room(code: &str) -> Self {
         Self::of("jam log: room", code.as_bytes())
     }
 
-    /// Of a session's id.
+    /// Hashes a session id.
     pub fn of_session(id: &[u8]) -> Self {
         Self::of("jam log: session", id)
     }
@@ -41,19 +41,19 @@ impl fmt::Debug for ShortHash {
     }
 }
 
-/// What is logged of an operation.
+/// The log fields that describe an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct About {
-    /// Its kind.
+    /// The kind of operation.
     pub what: &'static str,
-    /// Whose it is, if it is a session's.
+    /// The session that sent the operation, if there is one.
     pub session: Option<ShortHash>,
-    /// Which room it is about, if one.
+    /// The room that the operation concerns, if there is one.
     pub room: Option<ShortHash>,
 }
 
 impl About {
-    /// Of an operation.
+    /// Describes `op`.
     pub fn op(op: &Op) -> Self {
         let session = match op {
             Op::OpenSession(open) => Some(&open.session),

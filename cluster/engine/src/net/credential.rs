@@ -1,4 +1,4 @@
-//! What nodes present to each other, so that nobody else passes for one of them.
+//! The credentials with which nodes authenticate to each other.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,28 +10,28 @@ use tokio::time::Instant;
 use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 use tonic::{Code, Status};
 
-/// The metadata that holds the peer token of a call between nodes.
+/// The metadata key of the peer token in a call between nodes.
 pub const PEER_TOKEN_KEY: &str = "jam-peer-token";
 
-/// Metadata that a node adds itself to what comes in: the place for which the caller has shown a certificate.
+/// The metadata key that a node itself adds to incoming calls. It holds the node id from the caller's certificate.
 pub const CERTIFIED_PLACE_KEY: &str = "jam-certified-place";
 
-/// A token that somebody made up may be guessed; 16 random characters may not.
+/// A token that a person made up may be guessable, while 16 random characters are not.
 const PEER_TOKEN_CHARS_MIN: usize = 16;
-/// Between two lines in the log about the same refusal.
+/// The shortest interval between log lines about the same refusal.
 const LOG_EVERY: Duration = Duration::from_secs(60);
 
-/// The tokens by which the nodes of a cluster know each other. The first one is sent, all of them are accepted.
+/// The tokens with which the nodes of a cluster authenticate each other. The first one is sent, and all are accepted.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PeerTokens(Vec<String>);
 
 impl PeerTokens {
-    /// The one that is sent.
+    /// Returns the token that this node sends.
     pub fn first(&self) -> &str {
         &self.0[0]
     }
 
-    /// All that are accepted.
+    /// Returns all tokens that this node accepts.
     pub fn all(&self) -> &[String] {
         &self.0
     }
@@ -40,7 +40,7 @@ impl PeerTokens {
 impl FromStr for PeerTokens {
     type Err = String;
 
-    /// Reads the text of a `--peer-token-file`: one token a line. Blank lines and lines that begin with `#` don't count.
+    /// Parses a `--peer-token-file`, which has one token per line. Blank lines and lines that begin with `#` are ignored.
     fn from_str(text: &str) -> Result<Self, String> {
         let lines = text.lines().map(str::trim);
         let tokens: Vec<String> = lines
@@ -66,7 +66,7 @@ impl fmt::Debug for PeerTokens {
     }
 }
 
-/// What a node's calls to other nodes carry. Clones share how often a refusal is logged.
+/// The credential that this node's calls to other nodes carry. Clones share the rate limit for logging refusals.
 #[derive(Clone, Debug, Default)]
 pub struct Credential {
     bearer: Bearer,
@@ -75,10 +75,11 @@ pub struct Credential {
 }
 
 impl Credential {
-    /// With the client token, which nodes without a peer token ask of each other, and the first of the peer tokens.
+    /// Builds a credential from the client token and the first peer token. Nodes without a peer token require the client token of
+    /// each other.
     ///
     /// # Errors
-    /// If no header can hold the client token.
+    /// Fails if the client token is not a valid header value.
     pub fn new(token: Option<&str>, peer_tokens: Option<&PeerTokens>) -> Result<Self, NotAscii> {
         let peer_token = peer_tokens.map(|tokens| {
             let mut value: MetadataValue<Ascii> =
@@ -89,7 +90,7 @@ impl Credential {
         Ok(Self { bearer: Bearer::new(token)?, peer_token, log_limit: Arc::default() })
     }
 
-    /// Puts it into a call.
+    /// Adds the tokens to a call's metadata.
     pub fn sign(&self, metadata: &mut MetadataMap) {
         self.bearer.sign(metadata);
         if let Some(peer_token) = &self.peer_token {
@@ -97,8 +98,8 @@ impl Credential {
         }
     }
 
-    /// Logs, at most once a minute, that the node at `address` refused a call for what it carries or for who calls: a node of another
-    /// cluster, or one that has lost its folder.
+    /// Logs, at most once a minute, that the node at `address` refused a call because of its credential or the caller's identity.
+    /// The latter happens to a node of another cluster, or one that has lost its data folder.
     pub fn log_refusal(&self, address: &str, status: &Status) {
         let is_refusal = matches!(status.code(), Code::Unauthenticated | Code::FailedPrecondition);
         if is_refusal && self.log_limit.allows(Instant::now()) {
@@ -111,7 +112,7 @@ impl Credential {
     }
 }
 
-/// Lets one line a minute into the log.
+/// Limits a log message to one line per minute.
 #[derive(Debug, Default)]
 pub struct LogLimit(Mutex<Option<Instant>>);
 

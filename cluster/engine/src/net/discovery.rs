@@ -8,14 +8,14 @@ use ipnet::IpNet;
 use mdns_sd::{IfKind, Receiver, ServiceDaemon, ServiceEvent, ServiceInfo};
 
 const SERVICE: &str = "_jam-node._tcp.local.";
-/// The latest announcements are kept.
+/// The number of most recent announcements that are kept.
 const FOUND_MAX: usize = 32;
 
-/// Runs on the interface of one address, until it is dropped.
+/// Announces and browses on the interface of one address, until it is dropped.
 pub struct Discovery {
     daemon: ServiceDaemon,
     events: Receiver<ServiceEvent>,
-    /// Begins the instance names of this cluster.
+    /// The prefix of this cluster's instance names.
     prefix: String,
     own: SocketAddr,
     subnet: Option<IpNet>,

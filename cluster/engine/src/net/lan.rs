@@ -14,7 +14,7 @@ pub fn address(with_ipv6: bool) -> Option<IpAddr> {
     best(usable.map(|it| (it.name.as_str(), it.is_p2p(), it.ip())))
 }
 
-/// A node polls its address for as long as it runs.
+/// Warns only once, because a node polls its address for as long as it runs.
 fn warn_once(error: &std::io::Error) {
     static WARNED: Once = Once::new();
     WARNED.call_once(|| {
@@ -26,7 +26,7 @@ fn warn_once(error: &std::io::Error) {
     });
 }
 
-/// Takes each interface's name, whether it is point-to-point, and its address. The first of equals wins.
+/// Picks the best address, given each interface's name, whether it is point-to-point, and its address. The first wins a tie.
 fn best<'a>(interfaces: impl Iterator<Item = (&'a str, bool, IpAddr)>) -> Option<IpAddr> {
     let ranked = interfaces.filter_map(|(name, is_tunnel, ip)| {
         let rank = match ip {

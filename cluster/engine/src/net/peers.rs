@@ -15,17 +15,17 @@ use crate::error::api_error::ApiError;
 use crate::net::credential::Credential;
 use crate::task::request;
 
-/// On a request that another node passed on. It is served here or refused, never passed on again. It comes in only with
-/// the credential of a node, and at its door (`api/admission.rs`).
+/// The metadata key that marks a forwarded request. Such a request is served here or refused, and never forwarded again. It is
+/// accepted only with a node's credential and on the peer port (see `services/admission.rs` in `jam-api`).
 pub const FORWARDED_KEY: &str = "jam-forwarded";
 
 /// Enough for the TCP and TLS handshakes with another continent.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// For requests that a client waits for, while all voters are near.
+/// The connect timeout for requests that a client waits for, while all voters are near.
 const NEAR_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 const NEAR_ROUND_TRIP_MAX: Duration = Duration::from_millis(100);
 
-/// Only what is sent in this time has an unknown outcome; what comes later is refused.
+/// Only requests that are sent before this detects a dead peer have an unknown outcome. Later ones are refused.
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(250, 500);
 const FAR_KEEP_ALIVE: KeepAlive = KeepAlive::millis(500, 1500);
 /// Longer than the pause between bursts of clock probes, which notice a silent peer themselves.
@@ -42,19 +42,19 @@ impl Distance {
         self.micros.store(round_trip.as_micros() as u64, Ordering::Relaxed);
     }
 
-    /// Zero if it is not known.
+    /// Returns zero if the round trip is not known.
     pub fn round_trip(&self) -> Duration {
         Duration::from_micros(self.micros.load(Ordering::Relaxed))
     }
 
-    /// The timeout of an exchange that may take `near` on a LAN: two round trips more to connect, one for the call, and two for
-    /// the leader to hear a majority.
+    /// Returns the timeout of an exchange that may take `near` on a LAN. It adds two round trips to connect, one for the call,
+    /// and two for the leader to hear a majority.
     pub fn allow_for(&self, near: Duration) -> Duration {
         near + self.round_trip() * 5
     }
 }
 
-/// How a node connects to its peers. Each kind of traffic says how soon a silent one is given up.
+/// Returns the options for connections to peers. Each kind of traffic chooses how soon a silent peer is given up.
 pub const fn options(keep_alive: KeepAlive) -> Options {
     Options {
         connect_timeout: Some(CONNECT_TIMEOUT),
@@ -63,12 +63,12 @@ pub const fn options(keep_alive: KeepAlive) -> Options {
     }
 }
 
-/// The address of a peer, as the membership has it.
+/// Parses a peer address from the membership.
 pub fn parse(address: &str) -> Result<Address, ApiError> {
     Address::parse(address).map_err(|error| ApiError::Unavailable(error.to_string()))
 }
 
-/// Channels to the other nodes. A channel connects again by itself.
+/// Channels to the other nodes. A channel reconnects automatically.
 #[derive(Debug)]
 pub struct NodeChannels {
     credential: Credential,
@@ -79,7 +79,7 @@ pub struct NodeChannels {
 }
 
 impl NodeChannels {
-    /// With what each call carries.
+    /// Creates the channel pools. Each call carries `credential`.
     pub fn new(world: &World, credential: Credential) -> Self {
         let near = Options { connect_timeout: Some(NEAR_CONNECT_TIMEOUT), ..options(KEEP_ALIVE) };
         Self {
@@ -111,7 +111,7 @@ impl NodeChannels {
         Ok(self.channels().to(&parse(address)?, ()))
     }
 
-    /// A channel of one's own to `address`, which nothing else queues on.
+    /// Returns a dedicated channel to `address`, which carries no other traffic.
     pub fn own(&self, address: &str) -> Result<Channel, ApiError> {
         Ok(self.channels().own(&parse(address)?))
     }
@@ -121,7 +121,7 @@ impl NodeChannels {
         Ok(self.probed.own(&parse(address)?))
     }
 
-    /// A request to a peer, with the credential and marked as passed on.
+    /// Builds a request to a peer. It carries the credential and the request id, and is marked as forwarded.
     pub fn request<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         let metadata = request.metadata_mut();
@@ -131,18 +131,18 @@ impl NodeChannels {
         request
     }
 
-    /// What each call carries.
+    /// Returns the credential that each call carries.
     pub fn credential(&self) -> &Credential {
         &self.credential
     }
 }
 
-/// Whether a request was passed on by another node.
+/// Whether another node forwarded this request.
 pub fn is_forwarded<T>(request: &Request<T>) -> bool {
     request.metadata().contains_key(FORWARDED_KEY)
 }
 
-/// What a failed call to a peer says about its request. Its [`kind`](ApiError::kind) tells whether the peer may have done it.
+/// Classifies a failed call to a peer. The error's [`kind`](ApiError::kind) says whether the peer may have executed the request.
 pub fn judge(status: &Status) -> ApiError {
     match ErrorCode::of(status) {
         Some(code) => judge_code(status.code(), code, status.message()),
@@ -158,11 +158,11 @@ pub fn judge(status: &Status) -> ApiError {
 pub fn judge_code(grpc: Code, code: ErrorCode, message: &str) -> ApiError {
     match code {
         ErrorCode::NotLeader => ApiError::NotLeader,
-        // A leader that has lost the majority. Another one may have been elected, so this node judges for itself.
+        // The leader has lost its majority. Another one may have been elected, so this node decides for itself whether to retry.
         ErrorCode::NoQuorum => ApiError::NoQuorum,
         ErrorCode::NoLeader => ApiError::NoLeader,
         ErrorCode::Unavailable => ApiError::Unavailable(message.to_owned()),
-        // What is wrong is between the nodes, not between them and whoever asked.
+        // The fault lies between the nodes, not with the client.
         ErrorCode::PeerToken => ApiError::Unavailable(format!(
             "the leader refuses this node's calls, so try another node: {message}"
         )),

@@ -1,8 +1,8 @@
-//! Answers of gRPC calls that are made piece by piece, as the connection takes them.
+//! gRPC responses that are encoded piece by piece, as the connection accepts them.
 //!
-//! Tonic encodes each message whole, into a buffer of the call's own. For a room with ten thousand entries these are 7 MB for
-//! each who asks, all made at once, and kept for as long as nobody takes them. So a call with a large answer attaches that to an
-//! empty one ([`attach`]), and a layer puts it in its place ([`put_in_place`]). On the wire nothing is different.
+//! Tonic encodes each message whole, into a buffer for each call. For a room with ten thousand entries, that is 7 MB per caller,
+//! allocated at once and kept until the client reads it. So a handler with a large response attaches it to an empty one
+//! ([`attach`]), and a layer swaps it in ([`put_in_place`]). The bytes on the wire are the same.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -19,12 +19,12 @@ use tonic::{Response, Status};
 
 use crate::net::send_budget::{Line, Share};
 
-/// What a piece that is made on demand may have, about.
+/// The approximate size of a piece that is made on demand.
 pub const PIECE_BYTES: usize = 16 << 10;
-/// In front of each message: whether it is compressed, and its length.
+/// The size of gRPC's message header: the compression flag and the length.
 const HEADER_BYTES: usize = 5;
 
-/// One message.
+/// One message of a response.
 pub struct Message(Form);
 
 enum Form {
@@ -34,17 +34,17 @@ enum Form {
 
 struct InPieces {
     pieces: Box<dyn Iterator<Item = Bytes> + Send>,
-    /// What it needs as long as not all of it is made.
+    /// The budget for the message's source, held until the last piece is made.
     source: Share,
 }
 
 impl Message {
-    /// One that is ready, as [`framed`] makes it.
+    /// Wraps a complete message, as [`framed`] returns it.
     pub fn ready(framed: Bytes) -> Self {
         Self(Form::Ready(framed))
     }
 
-    /// One of `length` bytes in pieces of about [`PIECE_BYTES`]. Each is made when it is asked for.
+    /// Creates a message of `length` bytes from pieces of about [`PIECE_BYTES`]. Each piece is made on demand.
     pub fn in_pieces(
         length: usize,
         pieces: impl Iterator<Item = Bytes> + Send + 'static,
@@ -56,25 +56,25 @@ impl Message {
         Self(Form::InPieces(InPieces { pieces, source }))
     }
 
-    /// The same. If it is in pieces, each that is asked for is told.
+    /// Calls the given function whenever a piece is made. It has no effect on a message from [`Self::ready`].
     #[must_use]
     pub fn telling(self, tell: impl Fn() + Send + 'static) -> Self {
         let Form::InPieces(InPieces { pieces, source }) = self.0 else { return self };
         Self(Form::InPieces(InPieces { pieces: Box::new(pieces.inspect(move |_| tell())), source }))
     }
 
-    /// One that is encoded already: it is there until the last of it is taken.
+    /// Splits an encoded message into pieces. The whole buffer stays in memory until the last piece is sent.
     pub fn encoded(bytes: Bytes, source: Share) -> Self {
         Self::in_pieces(bytes.len(), cut(bytes), source)
     }
 }
 
-/// A message as it goes over the line, header and all. Clones share the bytes.
+/// Encodes a message with its gRPC header. Clones share the bytes.
 pub fn framed(message: &impl prost::Message) -> Bytes {
     framed_all(std::iter::once(message))
 }
 
-/// As [`framed`], of several messages one behind the other.
+/// Like [`framed`], but concatenates several messages.
 pub fn framed_all<'a>(
     messages: impl Iterator<Item = &'a (impl prost::Message + 'a)> + Clone,
 ) -> Bytes {
@@ -92,7 +92,7 @@ fn put_header(buffer: &mut BytesMut, length: usize) {
     buffer.put_u32(u32::try_from(length).expect("no message has 4 GiB"));
 }
 
-/// Bytes in pieces.
+/// Splits `bytes` into pieces of at most [`PIECE_BYTES`].
 pub fn cut(mut bytes: Bytes) -> impl Iterator<Item = Bytes> {
     std::iter::from_fn(move || {
         let length = bytes.len().min(PIECE_BYTES);
@@ -102,11 +102,11 @@ pub fn cut(mut bytes: Bytes) -> impl Iterator<Item = Bytes> {
 
 type Messages = Pin<Box<dyn Stream<Item = Result<Message, Status>> + Send>>;
 
-/// An answer beside the one that tonic would encode.
+/// The body that replaces the one that tonic would encode.
 #[derive(Clone)]
 struct Attached(Arc<Mutex<Option<axum::body::Body>>>);
 
-/// Attaches what is really to be answered, on its way over `line`.
+/// Attaches the real response to an empty one. Its pieces are charged to the connection's budget, `line`.
 pub fn attach<T>(
     empty: T,
     line: Arc<Line>,
@@ -122,7 +122,8 @@ pub fn attach<T>(
     )
 }
 
-/// Attaches messages that have their place on the line already, as [`framed`] makes them, whole or in pieces. The first error is the end.
+/// Attaches messages that are already charged to the connection's budget. They are framed as by [`framed`], and may be whole or
+/// in pieces. The first error ends the response.
 pub fn attach_pieces<T>(
     empty: T,
     pieces: impl Stream<Item = Result<Bytes, Status>> + Send + 'static,
@@ -134,7 +135,7 @@ pub fn attach_pieces<T>(
 }
 
 pin_project! {
-    /// Pieces, and then the status.
+    /// A body that yields the pieces, and then the status as trailers.
     struct Frames<S> {
         #[pin]
         pieces: S,
@@ -164,7 +165,7 @@ impl<S: Stream<Item = Result<Bytes, Status>>> http_body::Body for Frames<S> {
     }
 }
 
-/// The layer that answers with what is attached.
+/// The layer that replaces a response's body with the attached one, if there is one.
 pub async fn put_in_place(mut response: HttpResponse) -> HttpResponse {
     let attached = response.extensions_mut().remove::<Attached>();
     let body = attached
@@ -178,12 +179,12 @@ pub async fn put_in_place(mut response: HttpResponse) -> HttpResponse {
 struct Sending {
     line: Arc<Line>,
     messages: Messages,
-    /// The one that is under way.
+    /// The message that is being sent.
     message: Option<InPieces>,
 }
 
 impl Sending {
-    /// The next piece.
+    /// Waits for budget, and returns the next piece.
     async fn next(&mut self) -> Option<Result<Bytes, Status>> {
         loop {
             let message = match &mut self.message {
@@ -281,7 +282,7 @@ mod tests {
         };
         let message = Message::in_pieces(pieces * PIECE_BYTES, (0..pieces).map(make), source);
         let mut body = body_of(&line, vec![Ok(message)]).await;
-        // A reader whose connection takes none of it.
+        // Keep all frames, like a connection whose client reads nothing.
         let mut untaken = Vec::new();
         while let Some(frame) = unconstrained(body.frame()).now_or_never() {
             untaken.push(frame.expect("goes on").expect("no error"));

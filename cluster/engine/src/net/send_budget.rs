@@ -1,8 +1,8 @@
-//! What the answers of one connection may take of a node, those of one address, and all together.
+//! Limits the memory that responses may hold: per connection, per client address, and for the whole node.
 //!
-//! A piece of an answer is charged from when it is made until the connection has sent it off or is closed, and what an answer
-//! needs to make its pieces is charged until the last one was made. Whoever takes nothing makes no more pieces, and its
-//! connection is closed in the end.
+//! There are two budgets. A *piece* of a response is charged from its creation until the connection has sent it or is closed. A
+//! *source*, the data from which a response makes its pieces, is charged until the last piece is made. A client that does not
+//! read gets no further pieces, and its connection is eventually closed.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -19,25 +19,25 @@ use tokio::time::Instant;
 use crate::net::prefix::Prefix;
 use crate::task::abort;
 
-/// Pieces that one connection has not taken yet: several of the largest, so that a quick reader never waits.
+/// The limit on one connection's unsent pieces. It fits several of the largest, so that a fast reader never waits.
 const LINE_PIECES_BYTES: usize = 1 << 20;
-/// And all connections.
+/// The limit on the unsent pieces of all connections.
 const PIECES_BYTES: usize = 64 << 20;
-/// What the answers of one connection need.
+/// The limit on the sources of one connection's responses.
 const LINE_SOURCES_BYTES: usize = 8 << 20;
-/// And those of all connections.
+/// The limit on the sources of all connections.
 const SOURCES_BYTES: usize = 128 << 20;
-/// One address has at most one in so many of either: the others find room, however many connections it has.
+/// One address may use each node-wide budget divided by this. That leaves room for others, however many connections it opens.
 const OF_ONE_ADDRESS: usize = 2;
-/// Bytes are counted so many at a time.
+/// The granularity of the accounting: the bytes per semaphore permit.
 const UNIT: usize = 256;
 
-/// A connection that leaves a piece for so long is closed.
+/// A connection that leaves a piece unsent for this long is closed.
 const STUCK_TIMEOUT: Duration = Duration::from_secs(30);
-/// As long as others wait for what it holds.
+/// The shorter timeout that applies while others wait for the budget that the connection holds.
 const STUCK_IN_NEED_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The connections of a node.
+/// The send budgets of all connections of a node.
 #[derive(Debug)]
 pub struct Lines {
     open: Mutex<Open>,
@@ -47,14 +47,14 @@ pub struct Lines {
 #[derive(Debug, Default)]
 struct Open {
     lines: BTreeMap<SocketAddr, Weak<Line>>,
-    /// The budget that the lines of an address share.
+    /// The budget that the connections of one address share.
     shared: BTreeMap<Prefix, Weak<Budget>>,
-    /// With so many lines, those that have ended are forgotten.
+    /// The number of entries at which closed connections are next removed.
     sweep_at: usize,
 }
 
 impl Open {
-    /// Forgets what has ended, so seldom that a new connection costs the same however many there are.
+    /// Removes closed connections. It runs rarely enough that the amortized cost of a new connection is constant.
     fn sweep(&mut self) {
         if self.lines.len() >= self.sweep_at {
             self.lines.retain(|_, line| line.strong_count() > 0);
@@ -64,14 +64,14 @@ impl Open {
     }
 }
 
-/// One connection.
+/// The send budget of one connection.
 #[derive(Debug)]
 pub struct Line {
     own: Budget,
-    /// That of its address.
+    /// The budget of the connection's address.
     shared: Arc<Budget>,
     all: Budget,
-    /// The pieces that were not taken yet, oldest first.
+    /// The pieces that have not been sent yet, oldest first.
     given: Mutex<VecDeque<Given>>,
     next: AtomicU64,
     close: Arc<Notify>,
@@ -81,9 +81,9 @@ pub struct Line {
 struct Given {
     number: u64,
     since: Instant,
-    /// The client may leave it for as long as it likes, unless others wait for the room.
+    /// Whether the client may leave the piece unread indefinitely, as long as no other connection needs the budget.
     may_rest: bool,
-    /// Ends the answer that it belongs to.
+    /// Aborts the response that the piece belongs to.
     answer: Option<AbortHandle>,
 }
 
@@ -93,7 +93,7 @@ struct Budget {
     sources: Arc<Semaphore>,
 }
 
-/// A part of the budgets of a connection and of the node.
+/// A reservation from the budgets of a connection, its address and the node. Dropping it releases the reservation.
 #[derive(Debug)]
 pub struct Share {
     _parts: [OwnedSemaphorePermit; 3],
@@ -106,7 +106,7 @@ impl Default for Lines {
 }
 
 impl Lines {
-    /// A connection from `peer` begins. It counts as long as this is kept.
+    /// Registers a connection from `peer`. It stays registered for as long as the returned value is kept.
     pub fn open(&self, peer: SocketAddr) -> Arc<Line> {
         let prefix = Prefix::of(peer.ip());
         let mut open = lock(&self.open);
@@ -129,14 +129,17 @@ impl Lines {
         line
     }
 
-    /// The connection that a request came over; a new one, if it is none of these.
+    /// Returns the budget of the connection from `peer`, or a new one if that connection is not registered.
     pub fn of(&self, peer: Option<SocketAddr>) -> Arc<Line> {
         let known = peer.and_then(|peer| lock(&self.open).lines.get(&peer)?.upgrade());
         known.unwrap_or_else(|| self.open(peer.unwrap_or_else(|| ([0, 0, 0, 0], 0).into())))
     }
 
-    /// Ends the answers of which a piece was left for too long by `now`: sooner while others wait for room. A connection that keeps
-    /// one of them even so takes nothing at all, and is closed. Says of how many connections something was ended.
+    /// Aborts the responses that have left a piece unsent for too long by `now`. The timeout is shorter while others wait for
+    /// budget.
+    ///
+    /// A connection that still holds a piece of an aborted response reads nothing at all, and is closed. Returns the number of
+    /// connections affected.
     pub fn end_stuck(&self, now: Instant) -> u64 {
         let lines: Vec<_> = lock(&self.open).lines.values().filter_map(Weak::upgrade).collect();
         lines.iter().filter(|line| line.end_stuck(now)).count() as u64
@@ -149,7 +152,7 @@ impl Budget {
         Self { pieces: semaphore(pieces), sources: semaphore(sources) }
     }
 
-    /// Less is left than a large answer needs.
+    /// Whether less is left than a large response needs.
     fn is_used_up(&self) -> bool {
         self.pieces.available_permits() < LINE_PIECES_BYTES / UNIT
             || self.sources.available_permits() < LINE_SOURCES_BYTES / UNIT
@@ -157,32 +160,32 @@ impl Budget {
 }
 
 impl Line {
-    /// Told once when the connection is to be closed.
+    /// Returns the signal that is notified once when the connection must be closed.
     pub fn closing(&self) -> Arc<Notify> {
         self.close.clone()
     }
 
-    /// Waits for room for what an answer needs to be made: at most all that a connection has.
+    /// Waits for budget for the source of a response. The amount is capped at the limit of one connection.
     pub async fn source(&self, bytes: usize) -> Share {
         take(self.budgets().map(|budget| &budget.sources), bytes.min(LINE_SOURCES_BYTES)).await
     }
 
-    /// Waits for room for a piece.
+    /// Waits for budget for a piece.
     pub async fn piece(&self, bytes: usize) -> Share {
         take(self.budgets().map(|budget| &budget.pieces), bytes.min(LINE_PIECES_BYTES)).await
     }
 
-    /// A piece is given to the connection. It has the room until the connection lets go of it.
+    /// Hands a piece to the connection. The returned bytes hold `share` until the connection drops them.
     pub fn give(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
         self.note(bytes, share, false)
     }
 
-    /// As [`Self::give`], for sound. Who plays it may leave it for long: a player that was paused does.
+    /// Like [`Self::give`], but for audio, which a client may leave unread for long. A paused player does so.
     pub fn give_sound(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
         self.note(bytes, share, true)
     }
 
-    /// Chunks of sound, of at most `most` bytes, each of which is read once there is room for it.
+    /// Wraps a stream of audio chunks of at most `most` bytes each. A chunk is read only once there is budget for it.
     pub fn sound<E: Send + 'static>(
         self: Arc<Self>,
         most: usize,
@@ -195,7 +198,7 @@ impl Line {
         })
     }
 
-    /// Sound that is in memory already, as one chunk, once there is room for it.
+    /// Waits for budget for audio that is already in memory, and returns it as one chunk.
     pub async fn whole_sound(self: &Arc<Self>, bytes: Bytes) -> Bytes {
         let room = self.piece(bytes.len()).await;
         self.give_sound(bytes, room)
@@ -208,7 +211,7 @@ impl Line {
         Bytes::from_owner(Piece { bytes, number, line: self.clone(), _share: share })
     }
 
-    /// Whether anything was stuck.
+    /// Aborts this connection's stuck responses, and returns whether there were any.
     fn end_stuck(&self, now: Instant) -> bool {
         let in_need = self.all.is_used_up() || self.shared.is_used_up();
         let patience = if in_need { STUCK_IN_NEED_TIMEOUT } else { STUCK_TIMEOUT };
@@ -224,7 +227,8 @@ impl Line {
         !answers.is_empty()
     }
 
-    /// In the order in which they are taken from: who waits for itself keeps nothing from others.
+    /// Returns the budgets in the order of acquisition. A connection that waits for its own budget so holds none of the shared
+    /// ones.
     fn budgets(&self) -> [&Budget; 3] {
         [&self.own, &self.shared, &self.all]
     }
@@ -238,7 +242,7 @@ async fn take([own, shared, all]: [&Arc<Semaphore>; 3], bytes: usize) -> Share {
     Share { _parts: [take(own).await, take(shared).await, take(all).await] }
 }
 
-/// A piece that the connection has.
+/// A piece that the connection holds. Dropping it releases its budget.
 struct Piece {
     bytes: Bytes,
     number: u64,

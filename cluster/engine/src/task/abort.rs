@@ -1,24 +1,24 @@
-//! Tasks that others can end.
+//! Tasks that other tasks can abort.
 //!
-//! Hyper asks an answer's body for nothing while its client takes nothing, so the body can't end the answer by itself. What can is the
-//! end of the task that sends it: then its stream is reset, and what waited for it is freed.
+//! Hyper does not poll a response body while the client reads nothing, so the body can't end the response by itself. Aborting the
+//! task that sends it does: the stream is reset, and its buffered data is freed.
 
 use futures_util::FutureExt;
 use futures_util::future::{AbortHandle, abortable};
 
 tokio::task_local! {
-    /// Ends the running task.
+    /// Aborts the running task.
     static END: AbortHandle;
 }
 
-/// `work` as a task that can be ended. No `async fn`: that would hold a second copy of the work, and requests are many.
+/// Makes `work` abortable. This is not an `async fn`, which would store a second copy of `work` for each of many requests.
 pub fn endable<F: Future<Output = ()>>(work: F) -> impl Future<Output = ()> + use<F> {
     let (work, end) = abortable(work);
-    // An error says that it was ended.
+    // An error only means that the task was aborted.
     END.scope(end, work).map(drop)
 }
 
-/// What ends the running task, if it can be ended.
+/// Returns the handle that aborts the running task, if the task is abortable.
 pub fn of_this_task() -> Option<AbortHandle> {
     END.try_with(Clone::clone).ok()
 }

@@ -1,11 +1,11 @@
-//! Group commit, for calls: what comes while batches are under way goes into the next one.
+//! Group commit for calls: items that arrive while batches are in flight go into the next batch.
 //!
-//! With one caller a batch is one item and nothing waits. With many, the items of a batch share its
-//! cost, and the batches grow just as large as the load makes them. Each caller is served in its turn: a batch takes as long as its
-//! items do, so one origin may fill batches only where nobody else has anything to send.
+//! With one caller, each batch holds one item and nothing waits. With many, the items of a batch share its cost, and batches grow
+//! with the load. Callers are served in turn. A batch takes longer the more items it has, so one origin may fill batches only
+//! while no other origin has anything to send.
 //!
-//! A batch goes beside one that is under way only if it is as large. Otherwise the first few who have their answers would take
-//! the free place, and all others would wait behind a batch that costs nearly as much as a full one.
+//! A further batch starts alongside one in flight only if it is at least as large. Otherwise the first few callers to get their
+//! replies would take the free slot, and all others would wait behind a batch that costs nearly as much as a full one.
 
 use std::time::Duration;
 
@@ -17,38 +17,38 @@ use tokio::time::{Instant, sleep};
 
 use crate::task::fair::{FairQueue, Sender};
 
-/// How much may be under way.
+/// The limits on batch size and concurrency.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Batches at one time.
+    /// The most batches in flight at once.
     pub in_flight: usize,
-    /// Items in a batch.
+    /// The most items in a batch.
     pub items: usize,
-    /// Items of one origin in 16 ms, while others are there.
+    /// The most items of one origin in 16 ms, while other origins are active.
     pub each: usize,
-    /// Bytes in a batch; an item that is larger goes alone.
+    /// The most bytes in a batch. A larger item forms a batch of its own.
     pub bytes: usize,
 }
 
-/// Where batches go.
+/// The destination of batches.
 pub trait BatchSink: Send {
-    /// What is collected.
+    /// The type of the batched items.
     type Item: Send;
 
-    /// How much may be under way.
+    /// The limits on batch size and concurrency.
     const LIMITS: Limits;
 
-    /// Bytes that an item takes, roughly.
+    /// Returns the approximate size of an item in bytes.
     fn size(item: &Self::Item) -> usize;
 
-    /// Hands a batch over, in order; what comes back ends once the batch is done.
+    /// Submits a batch. Batches are submitted in order. The inner future completes when the batch is done.
     fn hand_over(
         &mut self,
         batch: Vec<Self::Item>,
     ) -> impl Future<Output = BoxFuture<'static, ()>> + Send;
 }
 
-/// Hands over what comes out of `queue`, until it is closed.
+/// Submits the items from `queue` to `sink` in batches, until the queue is closed.
 pub async fn run_batches<C: BatchSink>(
     mut sink: C,
     mut queue: UnboundedReceiver<(Sender, C::Item)>,
@@ -61,7 +61,7 @@ pub async fn run_batches<C: BatchSink>(
     loop {
         let now = Instant::now();
         let has_place = under_way.len() < limits.in_flight;
-        // All of it: who came last may have its turn first.
+        // Drain the whole channel, because the last item to arrive may be the first to have its turn.
         while has_place && let Ok((sender, item)) = queue.try_recv() {
             waiting.push(sender, item, now);
         }
@@ -101,7 +101,7 @@ mod tests {
 
     use super::*;
 
-    /// The batches that were started, and what ends each.
+    /// The batches that were started, each with the sender that completes it.
     type Started = Arc<Mutex<Vec<(Vec<u32>, Option<oneshot::Sender<()>>)>>>;
 
     fn sizes(started: &Started) -> Vec<usize> {

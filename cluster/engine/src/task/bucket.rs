@@ -1,25 +1,25 @@
-//! So much at once, and so much in a second: the generic cell rate algorithm (ITU-T I.371, annex A).
+//! A rate limiter with bursts: the generic cell rate algorithm (ITU-T I.371, annex A).
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// What may be taken: up to `burst` at once, and one more after each `every`.
+/// A token bucket that holds up to `burst` tokens, and gains one in each interval `every`.
 #[derive(Clone, Copy, Debug)]
 pub struct Bucket {
     every: Duration,
     burst: u32,
-    /// When it will be full again.
+    /// The time at which the bucket will be full again.
     full_at: Instant,
 }
 
 impl Bucket {
-    /// A full one.
+    /// Creates a full bucket.
     pub fn new(burst: u32, every: Duration, now: Instant) -> Self {
         Self { every, burst, full_at: now }
     }
 
-    /// Takes `count` if they are there.
+    /// Takes `count` tokens if they are available, and returns whether they were.
     pub fn take(&mut self, count: u32, now: Instant) -> bool {
         let is_there = self.wait(count, now).is_zero();
         if is_there {
@@ -28,20 +28,20 @@ impl Bucket {
         is_there
     }
 
-    /// Takes `count`, and answers after how long they are there.
+    /// Takes `count` tokens even if that overdraws the bucket. Returns how long it takes until they are available.
     pub fn reserve(&mut self, count: u32, now: Instant) -> Duration {
         let wait = self.wait(count, now);
         self.full_at = self.full_at.max(now) + self.every * count;
         wait
     }
 
-    /// After how long `count` could be taken.
+    /// Returns how long it takes until `count` tokens are available.
     pub fn wait(&self, count: u32, now: Instant) -> Duration {
         let full_at = self.full_at.max(now) + self.every * count;
         full_at.saturating_duration_since(now + self.every * self.burst)
     }
 
-    /// Puts `count` in, as far as there is room.
+    /// Adds `count` tokens, up to the bucket's capacity.
     pub fn earn(&mut self, count: u32, now: Instant) {
         let owed = self.full_at.saturating_duration_since(now);
         self.full_at = now + owed.saturating_sub(self.every * count);

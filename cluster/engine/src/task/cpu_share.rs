@@ -1,8 +1,8 @@
-//! Whom the processor's time is charged to.
+//! Charges CPU time to the client that causes it.
 //!
-//! A client's requests are served by tasks of its connection, and these have others work for them: on Raft's runtime, on
-//! threads that encode large answers. That is the time of the same machine, so the client is charged for it as well. A question
-//! that many share is charged to one of them, each time to another one.
+//! A client's requests are served by the tasks of its connection. These delegate work to Raft's runtime, and to threads that
+//! encode large responses. That work uses the same machine's CPU, so the client is charged for it too. A query that many clients
+//! share is charged to one of them, a different one each time.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -14,26 +14,27 @@ use jam_proto::ids::{DeviceId, InviteId};
 use jam_world::Clock;
 use pin_project_lite::pin_project;
 
-/// Somebody who uses the processor.
+/// An account that CPU time is charged to.
 pub trait Payer: Send + Sync {
-    /// What time is measured by.
+    /// Returns the clock that measures CPU time.
     fn clock(&self) -> &dyn Clock;
-    /// So much was used, µs.
+    /// Charges `used_us` microseconds of CPU time.
     fn charge(&self, used_us: u32);
-    /// Ends when it is within its share again. `None`: it is now.
+    /// Returns a future that completes when the account is within its share again, or `None` if it already is.
     fn turn(&self) -> Option<BoxFuture<'static, ()>>;
-    /// Lets the steps up to the next clock probe run without waiting. Only the first time is free of a wait for its turn.
+    /// Lets the polls up to the next clock probe run without throttling. After the first probe, this is granted only if the
+    /// client `has_waited` for its turn.
     fn expect_probe(&self, has_waited: bool);
     /// See [`admit_guest`].
     fn admit_guest(&self, device: DeviceId, invite: InviteId);
 }
 
 tokio::task_local! {
-    /// Whom the running task works for.
+    /// The account that the running task works for.
     static PAYER: Arc<dyn Payer>;
 }
 
-/// `work`, which has others work for `payer`. Its own time is not charged here.
+/// Runs `work`, and charges the work that it delegates to `payer`. The CPU time of `work` itself is not charged here.
 pub fn on_behalf_of<T>(
     payer: Arc<dyn Payer>,
     work: impl Future<Output = T>,
@@ -41,12 +42,12 @@ pub fn on_behalf_of<T>(
     PAYER.scope(payer, work)
 }
 
-/// As [`on_behalf_of`], for one step of what is no future.
+/// Like [`on_behalf_of`], but for one synchronous step.
 pub fn step_on_behalf_of<T>(payer: Arc<dyn Payer>, step: impl FnOnce() -> T) -> T {
     PAYER.sync_scope(payer, step)
 }
 
-/// `work` that another task is to do, charged to whom the running one works for.
+/// Wraps `work` for another task, so that its CPU time is charged to the running task's account.
 pub fn passed_on<F: Future>(work: F) -> impl Future<Output = F::Output> + use<F> {
     match payer() {
         Some(payer) => PAYER.scope(payer.clone(), Charged { payer, work }).left_future(),
@@ -55,7 +56,7 @@ pub fn passed_on<F: Future>(work: F) -> impl Future<Output = F::Output> + use<F>
 }
 
 pin_project! {
-    /// Work whose steps are charged to somebody.
+    /// A future whose polls are charged to an account.
     struct Charged<F> {
         payer: Arc<dyn Payer>,
         #[pin]
@@ -72,7 +73,7 @@ impl<F: Future> Future for Charged<F> {
     }
 }
 
-/// As [`passed_on`], for what a thread is to do.
+/// Like [`passed_on`], but for work on another thread.
 pub fn passed_to_thread<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
     let payer = payer();
     move || match payer {
@@ -81,13 +82,13 @@ pub fn passed_to_thread<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
     }
 }
 
-/// The running task's client has shown a valid invite. Its login is charged to that, and its address gets back what a page load
-/// costs. The caller limits how often this happens.
+/// Records that the running task's client has shown a valid invite. Its login is charged to the invite, and its address is
+/// refunded the cost of a page load. The caller limits how often this happens.
 pub fn admit_guest(device: DeviceId, invite: InviteId) {
     payer().into_iter().for_each(|payer| payer.admit_guest(device, invite));
 }
 
-/// The running task is about to receive its first clock probe.
+/// Announces that the running task is about to receive its first clock probe.
 pub fn expect_first_probe() {
     payer().into_iter().for_each(|payer| payer.expect_probe(false));
 }
@@ -102,7 +103,7 @@ pub async fn wait_between_stamps() {
     payer.expect_probe(true);
 }
 
-/// Does `work`, and says for how long it had the processor, µs.
+/// Runs `work`, and returns its result and the CPU time that it used, in microseconds.
 pub fn timed<T>(clock: &dyn Clock, work: impl FnOnce() -> T) -> (T, u32) {
     let began_ns = clock.processor_ns();
     let done = work();

@@ -1,7 +1,7 @@
-//! What waits is taken in turns: by the origin of whoever sent it, and then by session.
+//! A fair queue. It serves origins round-robin, and the sessions within each origin likewise.
 //!
-//! So a hundred commands of one client stand before no command of another one. The structures are pure: they are told what
-//! time it is.
+//! So a hundred commands of one client do not delay another client's command. The structures read no clock; the caller passes in
+//! the time.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -13,33 +13,33 @@ use jam_proto::wire::log::v1::Caller;
 use jam_proto::wire::log::v1::log_entry::Op;
 use tokio::time::Instant;
 
-/// Who was here this lately may come again any moment.
+/// A client that was active this recently is expected to send again at any moment.
 const PRESENT: Duration = Duration::from_secs(1);
-/// One origin has only so much in each of these, while others are there.
+/// The window in which an origin's quota applies, while other origins are active.
 const SPAN: Duration = Duration::from_millis(16);
 
-/// Whose an operation is.
+/// The sender of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Sender {
-    /// The nodes' own. There are few.
+    /// The nodes themselves, which send few operations.
     Nodes,
-    /// That of a client from this origin.
+    /// A client session from this origin.
     Client(Origin, SessionId),
-    /// That of a client whose origin is not known: it stands for itself.
+    /// A client whose origin is not known. It counts as an origin of its own.
     Unknown(SessionId),
 }
 
 impl Sender {
-    /// By the sessions that are open.
+    /// Determines the sender of `op` from the open sessions in `state`.
     pub fn of(op: &Op, state: &Shard) -> Self {
         let (session, origin) = match op {
             Op::Command(command) => (&command.session, None),
             Op::OpenSession(open) => (&open.session, Origin::from_wire(&open.origin).ok()),
-            // All changes of people have one turn together.
+            // All `People` operations share one turn.
             Op::People(_) => return Self::Unknown(SessionId([0; 16])),
             op => return op_info::sessionless_caller(op).map_or(Self::Nodes, Self::of_caller),
         };
-        // What has no session is refused when it is judged.
+        // A command without a valid session is rejected later, when it is validated.
         let session = SessionId::from_wire(session).unwrap_or(SessionId([0; 16]));
         match origin.or_else(|| state.origin(&session)) {
             Some(origin) => Self::Client(origin, session),
@@ -53,7 +53,7 @@ impl Sender {
         Self::Unknown(device.unwrap_or(SessionId([1; 16])))
     }
 
-    /// Whom it takes turns with: one line has one turn.
+    /// Returns the flow that this sender belongs to. Each flow gets one turn per round.
     pub fn line(self) -> Line {
         match self {
             Self::Nodes => Line::Nodes,
@@ -70,7 +70,7 @@ impl Sender {
     }
 }
 
-/// Those who have one turn together.
+/// A group of senders that share one turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Line {
     /// The nodes.
@@ -81,15 +81,15 @@ pub enum Line {
     Session(SessionId),
 }
 
-/// What waits. Of one session it is taken in the order in which it came.
+/// The waiting items. Those of one session are taken in FIFO order.
 #[derive(Debug)]
 pub struct FairQueue<T> {
-    /// What one origin has in each [`SPAN`], while others are there.
+    /// The number of items that one origin may take in each [`SPAN`], while other origins are active.
     each: usize,
     lines: BTreeMap<Line, Rotation<Option<SessionId>, T>>,
     turns: VecDeque<Line>,
     company: Company<Line>,
-    /// What those had whose span is not over.
+    /// The usage of the flows whose window is still open.
     had: BTreeMap<Line, Had>,
     count: usize,
 }
@@ -101,19 +101,19 @@ struct Had {
 }
 
 impl<T> FairQueue<T> {
-    /// Nothing waits. While others are there, `each` of one origin are taken in 16 ms.
+    /// Creates an empty queue. While other origins are active, at most `each` items of one origin are taken in 16 ms.
     pub fn new(each: usize) -> Self {
         let lines = BTreeMap::new();
         let turns = VecDeque::new();
         Self { each, lines, turns, company: Company::default(), had: BTreeMap::new(), count: 0 }
     }
 
-    /// How many items wait.
+    /// Returns the number of waiting items.
     pub fn count(&self) -> usize {
         self.count
     }
 
-    /// Something comes.
+    /// Enqueues an item.
     pub fn push(&mut self, sender: Sender, item: T, now: Instant) {
         let line = sender.line();
         if line != Line::Nodes {
@@ -127,12 +127,12 @@ impl<T> FairQueue<T> {
         self.count += 1;
     }
 
-    /// After how long anything may be taken; `None`: nothing waits.
+    /// Returns how long it takes until an item may be taken, or `None` if the queue is empty.
     pub fn wait(&self, now: Instant) -> Option<Duration> {
         self.turns.iter().map(|line| self.rest(*line, now)).min()
     }
 
-    /// How long somebody must wait who has had enough.
+    /// Returns how long a flow must wait because it has used up its quota.
     fn rest(&self, line: Line, now: Instant) -> Duration {
         match self.had.get(&line) {
             Some(had)
@@ -146,7 +146,7 @@ impl<T> FairQueue<T> {
         }
     }
 
-    /// Takes as much as `fits` allows of what may be taken now, and the first of it in any case.
+    /// Takes the items that are eligible now, for as long as `fits` accepts them. The first one is taken even if it does not fit.
     pub fn take(&mut self, mut fits: impl FnMut(&T) -> bool, now: Instant) -> Vec<T> {
         self.had.retain(|_, had| now < had.since + SPAN);
         let mut taken = Vec::new();
@@ -176,7 +176,7 @@ impl<T> FairQueue<T> {
     }
 }
 
-/// Items by key, one of each key after the other.
+/// A round-robin queue that yields one item of each key in turn.
 #[derive(Debug)]
 struct Rotation<K, T> {
     waiting: BTreeMap<K, VecDeque<T>>,
@@ -195,7 +195,7 @@ impl<K: Copy + Ord, T> Rotation<K, T> {
     }
 
     fn push(&mut self, key: K, item: T) {
-        // Most sessions have one command under way.
+        // Most sessions have only one command in flight.
         let items = self.waiting.entry(key).or_insert_with(|| VecDeque::with_capacity(1));
         if items.is_empty() {
             self.turns.push_back(key);
@@ -220,7 +220,7 @@ impl<K: Copy + Ord, T> Rotation<K, T> {
     }
 }
 
-/// Whether somebody is alone. It remembers the last two who were here.
+/// Detects whether a client is the only active one, by remembering the last two distinct clients.
 #[derive(Debug)]
 pub struct Company<K> {
     last: Option<(K, Instant)>,
@@ -234,7 +234,7 @@ impl<K> Default for Company<K> {
 }
 
 impl<K: PartialEq> Company<K> {
-    /// Somebody is here.
+    /// Records that `who` is active.
     pub fn note(&mut self, who: K, now: Instant) {
         if self.last.as_ref().is_some_and(|(last, _)| *last != who) {
             self.before = self.last.take();
@@ -242,7 +242,7 @@ impl<K: PartialEq> Company<K> {
         self.last = Some((who, now));
     }
 
-    /// Whether anybody else was here lately.
+    /// Whether a client other than `who` was active recently.
     pub fn has_others(&self, who: &K, now: Instant) -> bool {
         let mut known = self.last.iter().chain(&self.before);
         known.any(|(other, at)| other != who && now.saturating_duration_since(*at) < PRESENT)

@@ -1,4 +1,4 @@
-//! Work in another task than the caller's, on its runtime or another one.
+//! Runs work in a separate task, on the caller's runtime or on another one.
 
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
@@ -6,7 +6,7 @@ use tokio::task::JoinSet;
 use crate::task::cpu_share;
 use crate::task::request;
 
-/// Does something on a runtime, at the charge of whom the caller works for. It is called off when nobody waits for it any more.
+/// Runs `work` on `runtime`, and charges its CPU time to the caller's client. Dropping the returned future cancels the work.
 pub async fn run<T: Send + 'static>(
     runtime: &Handle,
     work: impl Future<Output = T> + Send + 'static,
@@ -23,8 +23,8 @@ pub async fn run<T: Send + 'static>(
 
 /// As [`run`], on the caller's runtime: for work that takes a lock or a permit which other clients wait for.
 ///
-/// A client's tasks rest when it has used up its share of the processor. If one of them held the permit, or were next in line for it,
-/// all others would rest with it: a priority inversion.
+/// A client's tasks are throttled when it has used up its CPU share. If one of them held the permit or were next to get it, all
+/// other clients would wait too, which is a priority inversion.
 pub async fn in_own_task<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> T {
     run(&Handle::current(), request::scope(request::current(), work)).await
 }

@@ -11,7 +11,8 @@ const STEP_MAX: Duration = Duration::from_secs(1);
 /// Where each runtime's grid begins. A simulation has many runtimes, each with its own clock.
 static ORIGINS: Mutex<Vec<(Id, Instant)>> = Mutex::new(Vec::new());
 
-/// Sleeps for `interval`, give or take half of that and at most half a second. Use intervals that divide a second, or whole seconds.
+/// Sleeps for `interval`, give or take half of that and at most half a second.
+/// Use intervals that divide a second, or whole seconds.
 pub fn pause(interval: Duration) -> Sleep {
     let now = Instant::now();
     let origin = origin(now);

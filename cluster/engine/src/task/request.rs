@@ -1,8 +1,8 @@
-//! Ids of requests: they follow a request through the nodes, so that a reader of several logs finds its lines.
+//! Request ids. An id follows its request across nodes, so that the request's lines can be found in several logs.
 //!
-//! The node that a client asks makes the id. It is known to the task that serves the request ([`current`]), goes with what that
-//! passes on to other nodes, and is in each line that is logged about the request. Ids of clients' making are not taken: they
-//! could hold anything, also what no log may have.
+//! The node that a client contacts creates the id. The task that serves the request can read it ([`current`]), calls to other
+//! nodes carry it, and each log line about the request includes it. Ids supplied by clients are not accepted, because they could
+//! contain anything, including data that must not be logged.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,14 +12,14 @@ use futures_util::FutureExt;
 use http::HeaderMap;
 use tonic::metadata::{MetadataMap, MetadataValue};
 
-/// The metadata that holds the id of a request that a node passes on.
+/// The metadata key of the request id in a call to another node.
 pub const REQUEST_KEY: &str = "jam-request-id";
 
 tokio::task_local! {
     static CURRENT: RequestId;
 }
 
-/// The id of a request: which process took it, and its number there.
+/// The id of a request: the process that accepted it, and its sequence number in that process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct RequestId {
     process: u32,
@@ -42,7 +42,7 @@ impl FromStr for RequestId {
     }
 }
 
-/// Makes the ids of one process.
+/// Generates the request ids of one process.
 #[derive(Debug)]
 pub struct RequestIds {
     process: u32,
@@ -56,18 +56,19 @@ impl Default for RequestIds {
 }
 
 impl RequestIds {
-    /// One that this process has not given yet.
+    /// Returns an id that this process has not issued before.
     pub fn next(&self) -> RequestId {
         RequestId { process: self.process, number: self.next.fetch_add(1, Ordering::Relaxed) }
     }
 }
 
-/// The id of the request that the running task serves; `None`: it serves none.
+/// Returns the id of the request that the running task serves, if it serves one.
 pub fn current() -> Option<RequestId> {
     CURRENT.try_with(|id| *id).ok()
 }
 
-/// Runs `work` for the request `id`, if it is known. No `async fn`: that would hold a second copy of the work.
+/// Runs `work` with `id` as the current request id, if there is one. This is not an `async fn`, which would store a second copy
+/// of `work`.
 pub fn scope<F: Future>(
     id: Option<RequestId>,
     work: F,
@@ -78,17 +79,17 @@ pub fn scope<F: Future>(
     }
 }
 
-/// Puts the current id into a call to another node.
+/// Adds the current request id to a call to another node.
 pub fn sign(metadata: &mut MetadataMap) {
     if let Some(id) = current() {
-        // Hex digits, a dash and decimal digits.
+        // An id consists of hex digits, a dash and decimal digits, so it is always a valid value.
         if let Ok(value) = MetadataValue::try_from(id.to_string()) {
             metadata.insert(REQUEST_KEY, value);
         }
     }
 }
 
-/// The id in a call of another node.
+/// Returns the request id in a call from another node.
 pub fn of(headers: &HeaderMap) -> Option<RequestId> {
     headers.get(REQUEST_KEY)?.to_str().ok()?.parse().ok()
 }

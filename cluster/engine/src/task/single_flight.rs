@@ -1,7 +1,7 @@
-//! A question that many have at one time is asked once.
+//! Coalesces concurrent identical queries into one.
 //!
-//! What was true when a question was asked is no answer for who came later: what they know of may be missing in it. So whoever
-//! comes while it is under way waits for the next one, with all others who came meanwhile.
+//! The result of a query in flight may be too old for a caller that arrives later, because it may lack writes that the caller
+//! knows of. So all callers that arrive during a query share the next one.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,14 +16,14 @@ use tokio::time::timeout;
 
 use crate::task::on_runtime::run;
 
-/// The next question is asked when the one before has its answer, or when that takes longer than this.
+/// The next query starts when the previous one has finished, or has been awaited for this long.
 const TIMEOUT: Duration = Duration::from_millis(50);
-/// So many keys are kept without a look at which are still asked about.
+/// Up to this many keys are kept before finished queries are removed.
 const KEYS_MIN: usize = 64;
 
 type Answer<T> = BoxFuture<'static, T>;
 
-/// Questions by what they are about.
+/// The latest query for each key.
 pub struct SingleFlight<K, T: Clone> {
     inner: Mutex<Inner<K, T>>,
 }
@@ -51,8 +51,8 @@ impl<K, T: Clone> fmt::Debug for SingleFlight<K, T> {
 }
 
 impl<K: Ord, T: Clone + Send + Sync + 'static> SingleFlight<K, T> {
-    /// The answer to a question that `ask` asks on `runtime`, or that somebody else asks after this call. It is given up when nobody
-    /// waits for it any more.
+    /// Returns the result of a query that starts after this call: either `ask`, run on `runtime`, or another caller's query for
+    /// the same key. The query is cancelled when no caller waits for it any more.
     pub fn ask<F>(
         &self,
         about: K,
@@ -75,11 +75,11 @@ impl<K: Ord, T: Clone + Send + Sync + 'static> SingleFlight<K, T> {
         let asked = is_asked.clone();
         let answer = async move {
             if let Some(before) = before {
-                // Late or not, what it says is for others.
+                // The previous query's result is for earlier callers, so it is ignored.
                 let _ = timeout(TIMEOUT, before).await;
             }
             asked.store(true, Ordering::Release);
-            // As a task of its own, so that those who wait are woken once.
+            // Run the query as a separate task, so that the waiters are woken only once.
             run(&runtime, ask()).await
         };
         let answer = answer.boxed().shared();
@@ -105,7 +105,7 @@ mod tests {
 
     const TAKES: Duration = Duration::from_millis(10);
 
-    /// Answers with how many were asked before.
+    /// Runs a query whose result is the number of queries before it.
     fn ask(
         together: &SingleFlight<u8, u32>,
         count: &Arc<AtomicU32>,

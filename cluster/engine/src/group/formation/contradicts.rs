@@ -1,5 +1,7 @@
-//! What the flags of a member say of addresses against what its cluster knows. A member calls the others where the membership
-//! says, and goes by the flags only while it hears no majority there: so a wrong `--peers` would go unnoticed.
+//! Warns where the addresses in a member's flags differ from those in the membership.
+//!
+//! A member calls the others at the membership's addresses, and falls back to its flags only while it hears no majority there. So
+//! a wrong `--peers` would otherwise go unnoticed.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +12,7 @@ use crate::group::shard::Group;
 use crate::raft::addresses::Addresses;
 
 impl Local {
-    /// Says where the flags and the membership differ, as soon as this node knows the membership.
+    /// Logs where the flags and the membership differ, as soon as this node knows the membership.
     pub(super) async fn log_contradictions(config: GroupConfig, group: Group) {
         let mut statuses = group.status_changes();
         // A new member first replays the memberships from before it joined.
@@ -26,14 +28,14 @@ impl Local {
         }
     }
 
-    /// Says which peers do not answer.
+    /// Logs which peers do not answer.
     pub(super) fn log_silent(&self, answers: &BTreeMap<u64, Result<HelloReply, String>>) {
         let silent = silent(&self.config.peers, answers);
         tracing::info!(silent, "waiting for all the peers, to form a cluster");
     }
 }
 
-/// Who does not answer, where it was asked, and what happened.
+/// Describes each peer that did not answer: its node id, its address and the error.
 fn silent(
     peers: &BTreeMap<u64, String>,
     answers: &BTreeMap<u64, Result<HelloReply, String>>,
@@ -46,7 +48,7 @@ fn silent(
     silent.collect::<Vec<_>>().join("; ")
 }
 
-/// A sentence for each address that differs. `members`: by place, where the members are reached.
+/// Returns a warning for each address that differs. `members` maps node ids to the addresses in the membership.
 fn contradictions(
     own_place: u64,
     own: &Addresses,

@@ -1,4 +1,4 @@
-//! The founder's part: it has each peer write down the new cluster's id, and begins the log.
+//! The founder's part of formation: it has each peer persist the new cluster id, and initializes the log.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::raft::link::Traffic;
 use crate::raft::types::PeerNode;
 
 impl Local {
-    /// Adopts the peers, all of them, and begins the log.
+    /// Adopts all peers and initializes the log.
     pub(super) async fn found(
         &self,
         own: &Identity,
@@ -24,7 +24,7 @@ impl Local {
         Ok(())
     }
 
-    /// Answers the members, once each of them is adopted.
+    /// Adopts all peers and returns the initial members.
     pub(super) async fn adopt_all(
         &self,
         own: &Identity,
@@ -34,11 +34,11 @@ impl Local {
         members.insert(own.place, (Some(own_addresses), own.incarnation));
         for (place, address) in self.others() {
             let (incarnation, clients) = self.adopt(own, place, address).await?;
-            // A build that has one door does not say where clients reach it.
+            // An older build with a single port reports no client address.
             let addresses = (!clients.is_empty()).then(|| Addresses::told(&clients, address));
             members.insert(place, (addresses, incarnation));
         }
-        // Nor does it know the record of two.
+        // Such a build can't read a membership record with two addresses either.
         let all_know_it = members.values().all(|(addresses, _)| addresses.is_some());
         let members = members.into_iter().map(|(place, (addresses, incarnation))| {
             let addresses = addresses.filter(|_| all_know_it);
@@ -49,7 +49,7 @@ impl Local {
         Ok(members.collect())
     }
 
-    /// Answers its incarnation, and where clients reach it.
+    /// Adopts one peer, retrying until it answers. Returns its incarnation and its client address.
     async fn adopt(
         &self,
         own: &Identity,

@@ -1,5 +1,5 @@
-//! How a node takes the place of another: it asks the leader to be let in before its folder says so, and then, again and
-//! again, to vote.
+//! Joins an existing cluster under a new Raft id. The node asks the leader for admission before it records the id in its data
+//! folder, and then asks repeatedly to become a voter.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,18 +15,18 @@ use crate::group::shard::{Group, GroupStatus};
 use crate::net::credential::LogLimit;
 use crate::raft::link::{RaftChannels, Traffic};
 
-/// For one step of joining: a change of the membership needs a majority.
+/// The timeout of one `Join` call. A membership change needs a majority.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// Between two reports of a learner that only waits for a further node, possibly for months.
+/// The interval between reports of a learner that only waits for a further node, possibly for months.
 const STANDBY_EVERY: Duration = Duration::from_secs(1);
 
-/// What the leader said to a folder that is still empty.
+/// The leader's response to a node whose data folder is still empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Entry {
-    /// The members know it by this folder now.
+    /// The membership now ties the Raft id to this data folder.
     Open,
-    /// The id is not for this folder: another one has begun with it, or it was replaced in turn.
+    /// The Raft id is not available: another data folder has already taken it, or it has been replaced in turn.
     Refused,
     /// No leader answered.
     Unknown,
@@ -45,8 +45,10 @@ impl Local {
         )))
     }
 
-    /// Asks the leader to let this folder in as `node`. A folder that took an id which another one has begun with could never
-    /// vote, and a peer that lags may still name such an id: so the folder stays empty until the leader has let it in.
+    /// Asks the leader to admit this data folder under the Raft id `node`.
+    ///
+    /// The folder stays empty until the leader has admitted it. A lagging peer may still name an id that another folder has
+    /// taken, and a folder that recorded such an id could never vote.
     pub(super) async fn enter(&self, cluster: Id, node: u64) -> Entry {
         let own = Identity { cluster: Some(cluster), node: Some(node), ..self.folder.identity() };
         let request = request(&self.config, &own, None);
@@ -82,8 +84,9 @@ impl Local {
     }
 }
 
-/// Asks the leader, again and again, until this node votes or is a member as an edge. Answers what it says to one whose place it has given to a later
-/// node: this one never gets the vote, and must not go on.
+/// Sends join requests to the leader until this node votes, or is a member as an edge.
+///
+/// Returns the leader's message if a later node has been given this node id. This node will then never vote, and must stop.
 pub(super) async fn join(
     config: GroupConfig,
     own: Identity,
@@ -105,7 +108,7 @@ pub(super) async fn join(
             if !keeps_voters_odd {
                 return None;
             }
-            // It may lose its vote when another machine leaves.
+            // This node may lose its vote when another machine leaves.
             group.status_changes().wait_for(|_| !votes(&group.status())).await.ok()?;
             told.clear();
         }
@@ -117,7 +120,7 @@ pub(super) async fn join(
             let others = config.peers.iter().filter(|(place, _)| **place != own.place);
             addresses.extend(others.map(|(_, address)| address.clone()));
             if keeps_voters_odd {
-                // It may wait for so long that the others move.
+                // This node may wait for so long that the others change their addresses.
                 let members = group.status().members.into_iter().filter(|member| member.voter);
                 addresses.extend(members.map(|member| member.addresses.peers));
             }
@@ -152,7 +155,7 @@ pub(super) async fn join(
                     addresses.push(reply.leader_address);
                 }
             }
-            // A vote that it has by now is needed until the later node has it.
+            // If this node already votes, its vote is needed until the later node takes over.
             Err(status)
                 if ErrorCode::of(&status) == Some(ErrorCode::NodeReplaced)
                     && !votes(&group.status()) =>
@@ -168,12 +171,12 @@ pub(super) async fn join(
     }
 }
 
-/// Whether the node that stands so votes, as far as it knows.
+/// Whether the node with this status is a voter, as far as it knows.
 fn votes(status: &GroupStatus) -> bool {
     status.members.iter().any(|member| member.id == status.id && member.voter)
 }
 
-/// `holds_songs_at`: the log index of a state of which this node holds all songs.
+/// Builds a join request. `holds_songs_at` is the log index of a state for which this node holds all songs.
 fn request(config: &GroupConfig, own: &Identity, holds_songs_at: Option<u64>) -> JoinRequest {
     JoinRequest {
         cluster: own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default(),

@@ -1,4 +1,4 @@
-//! A node whose addresses are not those that the membership has says so to the leader, until they are.
+//! Reports this node's addresses to the leader for as long as they differ from those in the membership.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
@@ -18,14 +18,14 @@ use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::types::PeerNode;
 use crate::task::poll;
 
-/// Between two looks. Until the others know, they may not reach this node.
+/// The interval between checks. Until the others know the new address, they may be unable to reach this node.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// By then, a leader has sent a new node the membership or its first entries.
 pub(super) const UNREACHED_AFTER: Duration = Duration::from_secs(5);
-/// For one answer: the leader asks this node, and commits a change of the membership.
+/// The timeout of one call, during which the leader calls this node back and commits a membership change.
 const ASK_TIMEOUT: Duration = Duration::from_secs(7);
 
-/// Has moved nodes found, this one and others, for as long as Raft runs.
+/// Spawns the tasks that report this node's address changes and search for moved peers. They run for as long as Raft does.
 pub(super) fn follow(local: &Local, own: &Identity, raft: &Arc<PacedHandle>) {
     let config = local.config.clone();
     let own = own.clone();
@@ -40,7 +40,7 @@ pub(super) fn follow(local: &Local, own: &Identity, raft: &Arc<PacedHandle>) {
     );
 }
 
-/// Tells the others where this node is.
+/// Reports this node's addresses to the leader.
 struct Teller {
     config: GroupConfig,
     own: Identity,
@@ -77,7 +77,7 @@ impl Teller {
         }
     }
 
-    /// Asks this node, then the others, until the leader has answered. The error says why it is not done.
+    /// Tries this node and then the others, until the leader has answered. The error says why the change is not committed yet.
     async fn tell(&self, handle: &Arc<PacedHandle>) -> Result<(), String> {
         let mut why = "no leader is reachable".to_owned();
         let mut answer = handle.readdress(&self.request()).await;

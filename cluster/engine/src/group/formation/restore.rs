@@ -1,6 +1,7 @@
 //! Founds a cluster with the state of a backup, which `jam cluster restore` has put into the founder's data folder.
 //!
-//! It is a new cluster in all else: a new id, new folders, and the members of `--peers`. So no node of the old one fits in.
+//! In every other respect the cluster is new: it has a new id, new data folders, and the members of `--peers`. So no node of the
+//! old cluster can join it.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufReader};
@@ -17,8 +18,8 @@ use crate::disk::identity::{FolderError, Identity, Stage};
 use crate::raft::seed::seed;
 use crate::raft::store::{Store, StoreError};
 
-/// Whether the data folder has a state to found a cluster with. Only the founder's may: at any other node it would be
-/// ignored, and the cluster would begin empty. Blocks.
+/// Whether the data folder holds a restored state to bootstrap a cluster from. Only the founder's folder may hold one: on any
+/// other node it would be ignored, and the cluster would start empty. Blocks.
 pub(super) fn has_seed(world: &World, config: &GroupConfig) -> Result<bool, StartError> {
     let has = |name| {
         exists(world.disk.as_ref(), &config.data.join(name))
@@ -43,7 +44,7 @@ pub(super) fn has_seed(world: &World, config: &GroupConfig) -> Result<bool, Star
     }
 }
 
-/// Refuses to go on while a peer belongs to a cluster. This node would join that one, and the backup would not count.
+/// Fails if a peer already belongs to a cluster. This node would join that cluster, and the backup would be ignored.
 pub(super) fn expect_empty(
     answers: &BTreeMap<u64, Result<HelloReply, String>>,
 ) -> Result<(), StartError> {
@@ -58,7 +59,7 @@ pub(super) fn expect_empty(
 }
 
 impl Local {
-    /// The state that this node has yet to found its cluster with, encoded.
+    /// Returns the encoded state from which this node still has to bootstrap its cluster, if there is one.
     pub(super) async fn read_seed(&self) -> Result<Option<Bytes>, StartError> {
         if !self.has_seed {
             return Ok(None);
@@ -94,7 +95,7 @@ impl Local {
         })
     }
 
-    /// Adopts the peers and begins the log with that state, unless an earlier start has. Then the backup's file goes.
+    /// Adopts the peers and initializes the log with `state`, unless an earlier start did. Then deletes the restored file.
     pub(super) async fn found_from(
         &self,
         state: Bytes,

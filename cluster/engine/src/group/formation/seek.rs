@@ -1,11 +1,12 @@
-//! Looks for members where `--peers` says that they are, when they do not answer where the membership says.
+//! Looks for members at their `--peers` addresses when they do not answer at the addresses in the membership.
 //!
-//! A member that has moved tells the leader ([`super::moved`]), and the leader commits its new address. But electing a leader
-//! takes a majority that finds each other: nodes that have all moved would never get there by the membership alone. So a
-//! node that hears no majority tries the flags. Whoever answers there counts as the member only if it has its data folder.
+//! A member that has moved notifies the leader ([`super::moved`]), and the leader commits its new address. But an election needs
+//! a majority that can reach each other, which the membership alone can't provide if all nodes have moved. So a node that hears
+//! no majority tries the addresses in its flags. The node that answers there is accepted as the member only if it has that
+//! member's data folder.
 //!
-//! Nodes that joined by token have no `--peers`. Without a leader, each says where it is at every address that it knows of. The
-//! receiver believes that only of a caller with the member's certificate.
+//! Nodes that joined by token have no `--peers`. While there is no leader, each announces its own address to every address that
+//! it knows. The receiver trusts the announcement only if the caller has the member's certificate.
 
 use std::collections::BTreeSet;
 use std::sync::Weak;
@@ -23,17 +24,17 @@ use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::types::PeerNode;
 use crate::task::poll;
 
-/// Between two rounds.
+/// The interval between rounds of searching.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// For one answer.
+/// The timeout of one call to a peer.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Looks for as long as Raft runs.
+/// Searches for moved members for as long as Raft runs.
 pub(super) struct Seeker {
     pub(super) config: GroupConfig,
     pub(super) own: Identity,
     pub(super) links: RaftChannels,
-    /// It tells the others where it is while it hears no leader.
+    /// Whether this node announces its address to the others while it hears no leader.
     pub(super) greets: bool,
 }
 
@@ -83,7 +84,7 @@ impl Seeker {
         others.map(|(id, it)| handle.peer_address(id, &it.addresses.peers)).chain(hints).collect()
     }
 
-    /// Has a member called at its other address, if it answers there alone.
+    /// Redirects calls to a member's candidate address, if it answers there and not at its current address.
     async fn seek(&self, Sighting { id, member, called, told }: &Sighting, own: &str) {
         let is_member = |it: Option<HelloReply>| {
             it.is_some_and(|it| it.incarnation[..] == member.incarnation[..])
@@ -103,7 +104,7 @@ impl Seeker {
         }
     }
 
-    /// Asks who is at an address, and says that this node is at `own`, unless that is empty.
+    /// Asks which node is at `address`. Also announces `own` as this node's address, unless it is empty.
     async fn hello(&self, address: &str, own: &str) -> Option<HelloReply> {
         let hello = HelloRequest {
             place: self.own.place,
@@ -117,7 +118,7 @@ impl Seeker {
     }
 }
 
-/// A member that is `called` at one address, and said to be at another.
+/// A member that may have moved from the address at which it is called to a candidate address.
 struct Sighting {
     id: u64,
     member: PeerNode,

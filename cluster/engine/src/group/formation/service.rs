@@ -1,5 +1,4 @@
-//! The service for the other nodes. It answers before this node belongs to a cluster, too: that is
-//! how one forms.
+//! The gRPC service for the other nodes. It also answers before this node belongs to a cluster, because formation depends on it.
 
 use std::sync::{Arc, OnceLock};
 
@@ -25,19 +24,19 @@ use crate::raft::incoming_snapshot::Part;
 #[derive(Clone)]
 pub struct PeerService {
     folder: Arc<Folder>,
-    /// The lowest place among the peers: who alone may found a cluster.
+    /// The lowest node id among the peers. Only that node may bootstrap a cluster.
     founder: u64,
-    /// Set once Raft runs here.
+    /// Set once Raft runs on this node.
     running: Arc<OnceLock<Arc<PacedHandle>>>,
     unique: Arc<Unique>,
-    /// Where this node is reached.
+    /// The addresses at which this node is reached.
     addresses: Addresses,
-    /// How often refused calls are logged.
+    /// Limits how often refused calls are logged.
     refusals: Arc<LogLimit>,
 }
 
 impl PeerService {
-    /// For a data folder, whose Raft comes later.
+    /// Creates the service for a data folder. Raft is started later, and published through `running`.
     pub(super) fn new(
         folder: Arc<Folder>,
         founder: u64,
@@ -53,7 +52,7 @@ impl PeerService {
         self.running.get().ok_or_else(|| Status::unavailable("this node is starting"))
     }
 
-    /// Raft, for a call that is meant for this node, and who calls.
+    /// Checks that a call is meant for this node. Returns the Raft handle and the caller's header.
     fn called(&self, metadata: &MetadataMap) -> Result<(&Arc<PacedHandle>, PeerHeader), Status> {
         let handle = self.running()?;
         let caller = handle.caller(metadata).inspect_err(|refusal| {
@@ -92,7 +91,7 @@ impl Peer for PeerService {
                 handle.whereabouts.lock().claims.insert(asks.place, asks.address.clone());
             }
             let replacement = handle.state.read().shard.replacement(asks.place);
-            // An id that is in the membership already waits for nobody but its own folder.
+            // A Raft id that is already in the membership is offered only to the data folder that holds it.
             let open = |id: &u64| {
                 handle.node(*id).is_none_or(|node| node.incarnation[..] == asks.incarnation[..])
             };
@@ -173,7 +172,7 @@ impl Peer for PeerService {
         request: Request<Streaming<RaftMessage>>,
     ) -> Result<Response<Self::StreamAppendStream>, Status> {
         let (handle, from) = self.called(request.metadata())?;
-        // The leader hangs up, or its connection breaks: either way the stream ends, and it begins anew.
+        // The stream ends when the leader closes it or its connection breaks. In both cases the leader opens a new one.
         let requests =
             request.into_inner().scan((), |(), message| std::future::ready(message.ok()));
         Ok(Response::new(handle.stream_append(from, requests).boxed()))

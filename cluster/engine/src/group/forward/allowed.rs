@@ -1,4 +1,4 @@
-//! What another node may pass on, and that it is whole. All other operations come from the leader's own process only.
+//! Checks that a forwarded operation is allowed and well-formed. All other operations come only from the leader's own process.
 
 use jam_proto::command::RoomCommand;
 use jam_proto::convert::{Malformed, check_track, session_user};
@@ -13,10 +13,10 @@ use jam_proto::wire::v1::Track;
 
 use crate::error::api_error::ApiError;
 
-/// Checks an operation that another node passed on to the leader, where `in_force` is the cluster's feature level.
+/// Checks an operation that another node forwarded to the leader. `in_force` is the cluster's feature level.
 ///
 /// # Errors
-/// It was not taken and never will be.
+/// Any error means that the operation was not accepted and will never be applied.
 pub fn check(op: &Op, in_force: FeatureLevel) -> Result<(), ApiError> {
     if let Some(name) = op_info::leader_only_name(op) {
         let sentence = format!("{name} comes from the leader itself, never from another node");

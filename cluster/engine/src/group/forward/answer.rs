@@ -1,4 +1,4 @@
-//! What became of a proposal, on its way back from the leader.
+//! Converts the result of a forwarded proposal to and from its wire form.
 
 use jam_proto::command::Reply;
 use jam_proto::error_code::ErrorCode;
@@ -11,7 +11,7 @@ use tonic::{Code, Status};
 use crate::error::api_error::ApiError;
 use crate::net::peers::judge_code;
 
-/// For the node that passed it on.
+/// Encodes a result for the node that forwarded the proposal.
 pub fn to_wire(proposed: Result<Outcome, ApiError>) -> Answer {
     let answer = match proposed {
         Ok(Outcome::SessionOpened { existed: None }) => Wire::SessionOpened(true),
@@ -44,7 +44,7 @@ pub fn to_wire(proposed: Result<Outcome, ApiError>) -> Answer {
     Answer { answer: Some(answer) }
 }
 
-/// An answer that can't be read leaves the outcome unknown.
+/// Decodes the leader's answer. A malformed answer leaves the outcome unknown.
 pub fn from_wire(answer: Answer) -> Result<Outcome, ApiError> {
     Ok(match answer.answer.ok_or(ApiError::Unknown)? {
         Wire::SessionOpened(_) => Outcome::SessionOpened { existed: None },

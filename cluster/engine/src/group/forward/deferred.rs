@@ -1,4 +1,4 @@
-//! Has a deferred song copied to a majority before a command that names it is proposed. `apply` would refuse the command.
+//! Copies a deferred song to a majority before proposing a command that names it. Otherwise `apply` would reject the command.
 
 use futures_util::future::BoxFuture;
 use jam_proto::ids::{RoomCode, TrackId};
@@ -10,18 +10,18 @@ use tokio::time::{Instant, timeout_at};
 use super::Forwarder;
 use crate::error::api_error::ApiError;
 
-/// Copies a track to a majority, or says why it could not. Songs are a layer above this one.
+/// Copies a track to a majority, or returns why it could not. It is a callback because song storage is a layer above this one.
 pub(crate) type Confirm =
     Box<dyn Fn(TrackId) -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
 
 impl Forwarder {
-    /// Only the first call has an effect.
+    /// Installs the callback that copies tracks. Only the first call has an effect.
     #[doc(hidden)]
     pub fn confirm_with(&self, confirm: Confirm) {
         let _ = self.confirm.set(confirm);
     }
 
-    /// Returns once a track is not deferred.
+    /// Waits until `track` is no longer deferred.
     #[doc(hidden)]
     pub async fn confirm(&self, track: TrackId, deadline: Instant) -> Result<(), ApiError> {
         let Some(confirm) = self.confirm.get() else { return Ok(()) };
@@ -33,7 +33,7 @@ impl Forwarder {
     }
 }
 
-/// The deferred track that a room command would queue. A room with an order has its previous song copied by the leader.
+/// Returns the deferred track that a room command would queue. In a room with an order, the leader copies the previous song.
 pub(super) fn queued_by(op: &Op, state: &Shard) -> Option<TrackId> {
     let Op::Command(command) = op else { return None };
     let track = match command.command.as_ref()?.kind.as_ref()? {

@@ -1,7 +1,7 @@
-//! Proposals on their way to a leader elsewhere: what waits of one origin goes in one call.
+//! Batches proposals for a remote leader. The waiting proposals of one origin share one call.
 //!
-//! A call is answered once the last of its proposals is. Those of others would wait there for whoever sends more than the log takes,
-//! so each origin has calls of its own.
+//! A call is answered only when its last proposal is. In a shared call, other clients would wait for one that sends more than the
+//! log can take, so each origin has its own calls.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -24,12 +24,12 @@ use crate::task::batches::{BatchSink, Limits, run_batches};
 use crate::task::fair::{Line, Sender};
 use crate::task::request::{self, RequestId};
 
-/// How long the leader's answer may travel after its own deadline.
+/// How long to wait beyond the deadline for the leader's reply to arrive.
 const WAY_BACK: Duration = Duration::from_millis(100);
-/// Above the limit of a batch: an operation is at most as large as a request, and its fields come on top.
+/// This exceeds the batch limit, because an operation can be as large as a request and the enclosing fields add to that.
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 
-/// A proposal on its way.
+/// A proposal that waits to be forwarded.
 struct PendingProposal {
     op: Op,
     request: Option<RequestId>,
@@ -37,10 +37,10 @@ struct PendingProposal {
     answer: oneshot::Sender<Result<Outcome, ApiError>>,
 }
 
-/// With who sent it.
+/// A queued proposal and its sender.
 type Queued = (Sender, PendingProposal);
 
-/// One queue for each leader's address and each origin, as long as it has something to carry.
+/// One queue for each pair of leader address and origin. A queue exists only while it has pending proposals.
 pub struct ForwardQueues {
     links: Arc<NodeChannels>,
     cluster_id: Vec<u8>,
@@ -52,7 +52,7 @@ impl ForwardQueues {
         Self { links, cluster_id, queues: Mutex::default() }
     }
 
-    /// Proposes at the leader there.
+    /// Proposes `op` at the leader behind `endpoint`.
     pub async fn propose(
         &self,
         endpoint: LeaderEndpoint,
@@ -61,7 +61,7 @@ impl ForwardQueues {
     ) -> Result<Outcome, ApiError> {
         let (answer, answered) = oneshot::channel();
         let pending = PendingProposal { op, request: request::current(), deadline, answer };
-        // The queue is served for as long as somebody has this.
+        // The queue's task runs for as long as any caller holds this handle.
         let queue = self.queue(endpoint, sender.line());
         let _ = queue.send((sender, pending));
         match timeout_at(deadline + WAY_BACK, answered).await {
@@ -97,8 +97,8 @@ struct ForwardSink {
 
 impl BatchSink for ForwardSink {
     type Item = PendingProposal;
-    /// Two: the leader's disk has one call's proposals while the next call is on its way. The leader takes up all of a call in one go,
-    /// on the thread that Raft has, so there are no more in one than take it a millisecond.
+    /// Two calls may be in flight, so that the leader writes one call's proposals to disk while the next call travels. The leader
+    /// processes a whole call at once on Raft's thread, so a call holds no more proposals than take it a millisecond.
     const LIMITS: Limits = Limits { in_flight: 2, items: 256, each: 256, bytes: 256 << 10 };
 
     fn size(pending: &PendingProposal) -> usize {
@@ -110,7 +110,7 @@ impl BatchSink for ForwardSink {
         let mut last = now;
         let mut proposals = Vec::with_capacity(batch.len());
         let mut answers = Vec::with_capacity(batch.len());
-        // Whoever gave up before it was sent is not bothered with it any more.
+        // Skip the proposals whose callers have already given up.
         for pending in batch.into_iter().filter(|pending| !pending.answer.is_closed()) {
             let left = pending.deadline.saturating_duration_since(now);
             last = last.max(pending.deadline);
@@ -142,7 +142,7 @@ impl BatchSink for ForwardSink {
                         let _ = asked.send(Err(judge(&status)));
                     }
                 }
-                // Nobody waits any more.
+                // All callers have timed out by now.
                 Err(_) => {}
             }
         })

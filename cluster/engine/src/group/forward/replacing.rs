@@ -1,5 +1,5 @@
-//! Whether the node of a place may be replaced: only one that is not there. The leader finds out by itself, whichever
-//! node an operator asked, and whatever another node says.
+//! Checks that a node is down before it is replaced. The leader probes the node itself, regardless of which node the operator
+//! contacted and of what other nodes report.
 
 use std::time::Duration;
 
@@ -13,21 +13,21 @@ use super::Forwarder;
 use crate::error::api_error::ApiError;
 use crate::group::shard::Member;
 
-/// A node that does not say within this how it is counts as not alive.
+/// A node that does not report its status within this time counts as down.
 const ASK_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// What came of asking a member how it is.
+/// The result of asking a member for its status.
 pub enum Asked {
-    /// It says so.
+    /// The member replied with its status.
     Answers(Box<ClusterStatusReply>),
-    /// A node is there, and refuses to talk to this one.
+    /// A node is running at the address, but rejects this node's credentials.
     Refuses,
-    /// It does not answer in time, or somebody else answers at its address.
+    /// The member did not answer in time, or a different node answered at its address.
     Silent,
 }
 
 impl Forwarder {
-    /// Asks another member how it is.
+    /// Asks another member for its status.
     pub async fn ask(&self, member: &Member) -> Asked {
         let Ok(channel) = self.links.to_member(&member.addresses.peers, member.voter) else {
             return Asked::Silent;
@@ -49,7 +49,7 @@ impl Forwarder {
         }
     }
 
-    /// Refuses to replace a node that is there.
+    /// Refuses to replace a node that is up.
     pub(super) async fn check_replaceable(&self, replace: &ReplaceNode) -> Result<(), ApiError> {
         let status = self.group.status();
         if status.leader != Some(status.id) {

@@ -8,10 +8,10 @@ use super::Group;
 use crate::task::poll;
 
 const DOZING_INTERVAL: Duration = Duration::from_secs(1);
-/// A node with more rooms is no laptop, and looking at them all would cost more than it saves.
+/// A node with more rooms is unlikely to be a laptop, and checking them all would cost more than it saves.
 const ROOMS_MAX: usize = 64;
 
-/// The pauses of one loop, whose work depends on the log and on rooms that play.
+/// Paces one polling loop whose work depends on the log and on playing rooms.
 #[derive(Default)]
 pub struct Doze {
     /// The log index that was applied when the last pause began.

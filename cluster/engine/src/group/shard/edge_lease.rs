@@ -14,7 +14,7 @@ const LIFETIME: Duration = Duration::from_secs(5);
 /// The edge has applied everything that was acknowledged before this lease began.
 pub(crate) struct EdgeLease {
     clock: Arc<dyn Clock>,
-    /// On `CLOCK_BOOTTIME`, which keeps running while the machine is suspended.
+    /// The expiry time on `CLOCK_BOOTTIME`, which keeps running while the machine is suspended.
     ends_ns: i64,
 }
 

@@ -1,4 +1,4 @@
-//! How many people a vote to skip is measured against.
+//! Counts the people against whom a vote to skip is measured.
 
 use std::time::Duration;
 
@@ -13,7 +13,8 @@ use super::Stamper;
 /// A guest whose phone has been in a pocket for less than this is still at the party.
 const RECENT: Duration = Duration::from_secs(30 * 60);
 
-/// The listeners, the voters, and the guests who were recently there. `None`: a new leader does not know the listeners yet.
+/// Counts the listeners, the people who voted, and the guests who were recently present. Returns `None` while a new leader does
+/// not know the listeners yet.
 pub(super) fn count(
     state: &Shard,
     stamper: &dyn Stamper,
@@ -25,7 +26,7 @@ pub(super) fn count(
     let since = state.aged(stamper.now()) - Flicks::from_secs(RECENT.as_secs() as i64);
     let is_recent = |member: &&Author| {
         let person = member.id().and_then(|id| state.people().get(id));
-        // The log knows when a device last got a token, so that much outlasts a change of leader.
+        // The log records when a device last got a token, so that information survives a leader change.
         person.filter(|person| person.kind == Kind::Guest).is_some_and(|guest| {
             stamper.was_connected(guest.id, RECENT)
                 || guest.devices.values().any(|it| it.seen > since)
@@ -35,7 +36,7 @@ pub(super) fn count(
     let sender = SessionId::from_wire(session).ok().and_then(|id| state.session_user(&id));
     let mut people: Vec<Author> =
         guests.chain(sender).cloned().chain(room.votes(entry).voters).collect();
-    // A session has only the id of somebody with a login.
+    // For a person with a login, a session holds only the id. So deduplicate by user.
     people.sort();
     people.dedup_by_key(|person| User::of(person));
     Some(stamper.people(code)? + stamper.absent(code, &people))

@@ -1,4 +1,4 @@
-//! Whether enough nodes hold a song: judged by the leader, by the voters of the moment in which it is proposed.
+//! Checks that enough nodes hold a song. The leader checks this against the voters at the time of the proposal.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +9,9 @@ use std::collections::BTreeSet;
      try again"
 )]
 pub struct TooFewCopies {
-    /// Voters that hold it.
+    /// The number of voters that hold the song.
     pub copies: usize,
-    /// A majority of the voters.
+    /// The size of a majority of the voters.
     pub needed: usize,
 }
 

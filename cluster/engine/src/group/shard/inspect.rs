@@ -1,4 +1,4 @@
-//! What operators want to know of a group's Raft, beyond its status.
+//! Diagnostics of a Raft group for operators, beyond its status.
 
 use jam_proto::level::FeatureLevel;
 
@@ -24,12 +24,13 @@ impl Group {
         handle.members().iter().any(|(id, _)| Some(*id) == handle.own.node)
     }
 
-    /// How far this node's log goes, and how much it holds.
+    /// Returns the index range and the size of this node's log.
     pub fn log_extent(&self) -> LogExtent {
         self.inner.handle.store.extent()
     }
 
-    /// Returns when Raft has taken a request, or may be waiting for the disk: never, if it hangs. False: it has stopped.
+    /// A liveness probe. Returns true once Raft has handled a request or may be waiting for the disk, and false if it has
+    /// stopped. Never returns if Raft hangs.
     pub async fn responds(&self) -> bool {
         let mut health = self.inner.handle.store.health();
         tokio::select! {
@@ -38,7 +39,7 @@ impl Group {
         }
     }
 
-    /// Writes what the store counts.
+    /// Adds the store's metrics to `page`.
     pub fn tell(&self, page: &mut Page) {
         self.inner.handle.store.figures().tell(page);
         let health = self.inner.handle.store.health().borrow().clone();

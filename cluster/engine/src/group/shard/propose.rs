@@ -1,9 +1,8 @@
-//! Proposals on their way into the log.
+//! Batches proposals into log entries.
 //!
-//! Whoever proposes puts the operation into a queue and waits. One task takes what waits, stamps it
-//! and hands it to Raft as one log entry, so that the log's order is the stamps' order and many
-//! proposals cost little more than one. Until the task has taken it, a proposal can be withdrawn:
-//! then it was never applied and never will be.
+//! A caller puts its operation into a queue and waits. A single task takes the waiting operations, timestamps them and submits
+//! them to Raft as one log entry. So log order equals timestamp order, and many proposals cost little more than one. A proposal
+//! can be withdrawn until the task has taken it, and is then never applied.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -41,24 +40,24 @@ use crate::task::batches::{BatchSink, Limits, run_batches};
 use crate::task::fair::Sender;
 use crate::task::request::{self, RequestId};
 
-/// A leader that heard no majority for this many leases refuses: what it takes could not be committed.
+/// A leader that has heard no majority for this many leases refuses proposals, because it could not commit them.
 const LEASES_UNTIL_REFUSED: u32 = 2;
 
-/// What waits looks this often whether this node still leads with a quorum.
+/// A waiting proposal checks this often whether this node still leads with a quorum.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Within this time listeners have fetched the beginning of a song that was queued.
 const FETCHED_WITHIN: Flicks = Flicks::from_secs(1);
 
-/// Whether this node may take proposals.
+/// Checks whether this node may accept proposals.
 pub struct Leading {
     pub handle: Arc<PacedHandle>,
     pub stopping: AtomicBool,
 }
 
 impl Leading {
-    /// The term that this node leads in, if it may take proposals now; `opening`: before the
-    /// `ClockEpoch` of its term is applied.
+    /// Returns the term in which this node leads, if it may accept proposals now. `opening` is for proposals that come before the
+    /// term's `ClockEpoch` is applied.
     pub fn term(&self, opening: bool) -> Result<u64, ProposeError> {
         let metrics = self.handle.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -82,8 +81,8 @@ impl Leading {
         Ok(metrics.current_term)
     }
 
-    /// Whether a majority of the voters holds a song that is registered or confirmed. A voter whose place was given away will lose
-    /// its vote, so its copy does not count. A cluster below the feature level does not say who holds it.
+    /// Checks that a majority of the voters holds a song that is being registered or confirmed. A voter that is being replaced
+    /// will lose its vote, so its copy does not count. Below the required feature level, operations do not list the holders.
     fn check_holders(&self, op: &Op) -> Result<(), ProposeError> {
         let Some(claimed) = op_info::claimed_holders(op) else { return Ok(()) };
         let metrics = self.handle.raft.metrics();
@@ -123,20 +122,20 @@ struct Waiting {
     op: Op,
     request: Option<RequestId>,
     opening: bool,
-    /// Set by the first one of those who take it and those who withdraw it.
+    /// Set by whichever comes first: the task that takes the proposal, or the caller that withdraws it.
     claimed: Arc<AtomicBool>,
     answer: Answer,
     passage: Option<Passage>,
 }
 
-/// The queue's entrance.
+/// The sending side of the proposal queue.
 pub struct Proposals {
     leading: Arc<Leading>,
     queue: mpsc::UnboundedSender<(Sender, Waiting)>,
 }
 
 impl Proposals {
-    /// Starts the task at the queue's other end. It ends when this is dropped.
+    /// Spawns the task that drains the queue. It ends when the returned value is dropped.
     pub fn start(leading: Arc<Leading>, stamper: Arc<dyn Stamper>) -> Self {
         let (queue, waiting) = mpsc::unbounded_channel();
         tokio::spawn(run_batches(Proposer { leading: leading.clone(), stamper }, waiting));
@@ -204,13 +203,13 @@ struct Proposer {
     stamper: Arc<dyn Stamper>,
 }
 
-// A batch goes to the followers in one message, whatever is around its operations. Entries are bounded here, where they are
-// proposed; nodes take every entry that is in the log, however large.
+// A batch must fit into one message to the followers, including the framing around its operations. Entry sizes are bounded only
+// here, where they are proposed. Nodes accept every entry that is in the log, however large.
 const _: () = assert!(Proposer::LIMITS.bytes * 4 <= MESSAGE_BYTES_MAX);
 
 impl BatchSink for Proposer {
     type Item = Waiting;
-    /// Two, so that the disks have the next entry while the network brings the answers to the last.
+    /// Two batches may be in flight, so that the disks write the next entry while the previous one's acknowledgements travel.
     const LIMITS: Limits = Limits { in_flight: 2, items: 1024, each: 8, bytes: 256 << 10 };
 
     fn size(waiting: &Waiting) -> usize {
@@ -234,14 +233,14 @@ impl BatchSink for Proposer {
             let may = leads.clone().and_then(|term| self.leading.check_holders(&op).map(|()| term));
             let is_held = !opening && self.waits_for_outage(&op);
             match may {
-                // All in one entry, so all in the term of the first one.
+                // The batch becomes one entry, so all proposals must share the term of the first one.
                 Ok(term) if !is_held && *leads_in.get_or_insert(term) == term => {
                     requests.push((request, About::op(&op)));
                     entries.push(self.stamp(op, opening));
                     answers.push(answer);
                     passages.extend(passage);
                 }
-                // Whoever asked may have gone.
+                // The caller may have stopped waiting.
                 Ok(_) => drop(answer.send(Err(ProposeError::NotLeader { leader: None }))),
                 Err(refusal) => drop(answer.send(Err(refusal))),
             }
@@ -270,14 +269,14 @@ impl BatchSink for Proposer {
                 Ok(Err(ClientWriteError::ForwardToLeader(forward))) => {
                     refuse(answers, &not_leader(forward));
                 }
-                // Everything else happened to an entry that was in the log already.
+                // Any other error happened after the entry was appended, so it may still be committed.
                 Ok(Err(_)) | Err(_) => refuse(answers, &ProposeError::Unknown),
             }
         })
     }
 }
 
-/// Which entry of the log has what became of each request.
+/// Logs the index and the term of the entry that applied each request.
 fn log_applied(requests: &[(Option<RequestId>, About)], written: LogId) {
     if !tracing::enabled!(tracing::Level::DEBUG) {
         return;
@@ -300,7 +299,8 @@ fn log_applied(requests: &[(Option<RequestId>, About)], written: LogId) {
 }
 
 impl Proposer {
-    /// Nothing may touch a room before it has resumed. A listener that played on may need a new token to say so.
+    /// Whether `op` must wait until an outage has ended. Nothing may touch a room before it has resumed. Login renewals are
+    /// exempt, because a listener that kept playing may need a new token to report that.
     fn waits_for_outage(&self, op: &Op) -> bool {
         use people_change::Kind::{Refresh, SetKey};
         let renews_login =
@@ -323,7 +323,7 @@ impl Proposer {
             let people = room.as_ref().and_then(|room| {
                 electorate::count(&state, &*self.stamper, room, &command.session, entry)
             });
-            // The voter is there, if nobody else is.
+            // At least the person who votes is present.
             vote.present = people.map_or(0, |people| people.max(1) as u32);
         }
         if let Op::People(change) = &mut op
@@ -336,7 +336,8 @@ impl Proposer {
         let now = self.stamper.now();
         let foreseen = self.is_foreseen(&op, room.as_ref(), now);
         let (now, effective) = match &op {
-            // Rooms stand still from a new epoch's floor until it takes effect. Listeners who played on would go back by that much.
+            // Rooms stand still from a new epoch's floor until it takes effect. Listeners that kept playing would jump back by
+            // that much.
             Op::ClockEpoch(epoch) if self.stamper.opens_running_clock() => {
                 (SharedTime(epoch.floor), SharedTime(epoch.floor))
             }
@@ -352,8 +353,8 @@ impl Proposer {
         }
     }
 
-    /// Whether listeners can have fetched what `op` has them play. Where nothing else was left to play, a song that was just
-    /// queued is still on its way to them.
+    /// Whether listeners can already have fetched the audio that `op` makes them play. If the queue had run out, they are still
+    /// downloading a song that was just queued.
     fn is_foreseen(&self, op: &Op, room: Option<&RoomCode>, now: SharedTime) -> bool {
         let kind = match op {
             Op::Command(command) => command.command.as_ref().and_then(|it| it.kind.as_ref()),

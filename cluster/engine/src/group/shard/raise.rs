@@ -12,7 +12,7 @@ use super::{Group, ProposeError};
 use crate::raft::levels::{Held, decide};
 use crate::task::poll;
 
-/// Between two looks at what the members allow.
+/// The interval between checks of which level the members allow.
 const ASK_EVERY: Duration = Duration::from_secs(1);
 const FIRST_RAISE_TIMEOUT: Duration = Duration::from_secs(5);
 const LEVEL_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -24,7 +24,7 @@ pub enum RaiseError {
     /// The members don't allow it.
     #[error(transparent)]
     Held(#[from] Held),
-    /// The log did not take it, or may still.
+    /// The proposal failed, or its outcome is unknown.
     #[error(transparent)]
     Propose(#[from] ProposeError),
 }
@@ -45,8 +45,9 @@ impl Group {
         }
     }
 
-    /// Asks all members which level they allow, and raises the cluster's to that, which ends a hold. Only the leader can. With
-    /// `force`, members that don't answer are not waited for: they must be replaced or upgraded before they start again.
+    /// Asks all members which level they allow, raises the cluster to that level, and ends any hold. Leader only.
+    ///
+    /// With `force`, members that don't answer are ignored. They must be replaced or upgraded before they start again.
     pub async fn raise_level(&self, force: bool) -> Result<FeatureLevel, RaiseError> {
         let is_held = self.read(Shard::is_level_held);
         let level = match self.allowed_level(force).await {
@@ -61,7 +62,7 @@ impl Group {
         Ok(self.raise_to(level).await.map_err(|_| ProposeError::Unknown)?)
     }
 
-    /// Keeps the level where it is, or lets it rise again. Only the leader can. Answers the level in force.
+    /// Holds the level where it is, or lets it rise again. Returns the level in force. Leader only.
     pub async fn hold_level(&self, is_held: bool) -> Result<FeatureLevel, ProposeError> {
         self.propose_level(Op::HoldLevel(HoldLevel { is_held })).await
     }
@@ -93,7 +94,8 @@ impl Group {
     }
 }
 
-/// Runs for as long as the group does. The leader alone asks, and only while its own build allows more.
+/// Raises the level whenever all members allow it, for as long as the group runs. Only the leader queries the members, and only
+/// while its own build allows a higher level.
 pub async fn raise_when_allowed(group: Group) {
     let allowed = group.inner.handle.levels.allowed;
     let mut told = None;

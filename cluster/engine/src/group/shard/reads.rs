@@ -1,4 +1,4 @@
-//! Reads of what is current: a majority confirms that this node still leads, once for all who read at one time.
+//! Linearizable reads. A majority confirms that this node still leads, and concurrent readers share one confirmation.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,27 +15,26 @@ use crate::task::single_flight::SingleFlight;
 
 /// A read waits this many leases for a majority to confirm the leader.
 const LEASES_PER_READ: u32 = 4;
-/// And no longer than this for that and for what this node must apply.
+/// The upper bound on that wait and the wait for this node to apply the read index, taken together.
 const TIMEOUT_MAX: Duration = Duration::from_secs(3);
 
-/// Those that wait.
+/// The read barriers that wait for a confirmation.
 pub struct Reads {
     leading: Arc<Leading>,
-    /// Raft's: clients hold nothing up there.
+    /// Raft's runtime, where client work can't delay the confirmation.
     runtime: Handle,
     questions: SingleFlight<(), Result<(), ProposeError>>,
 }
 
 impl Reads {
-    /// To be called on Raft's runtime.
+    /// Must be called on Raft's runtime.
     pub fn new(leading: Arc<Leading>) -> Self {
         Self { leading, runtime: Handle::current(), questions: SingleFlight::default() }
     }
 }
 
 impl Group {
-    /// Returns when this node's state is at least as new as all that was acknowledged anywhere before
-    /// the call (ReadIndex). Leader only.
+    /// Waits until this node's state includes everything that any node acknowledged before the call (ReadIndex). Leader only.
     pub async fn read_barrier(&self, timeout: Duration) -> Result<(), ProposeError> {
         let Reads { leading, runtime, questions } = &self.inner.reads;
         let deadline = Instant::now() + timeout;

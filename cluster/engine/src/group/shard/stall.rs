@@ -1,16 +1,16 @@
-//! What a group does while its log waits for the disk: it leaves the lead to others.
+//! Gives up leadership while this node's log waits for the disk.
 
 use tokio::time::timeout;
 
 use super::{Group, POLL_INTERVAL};
 
 impl Group {
-    /// The error of the disk for which this node can't write its log, while there is one.
+    /// Returns the disk error that currently keeps this node from writing its log, if there is one.
     pub fn stall(&self) -> Option<String> {
         self.inner.handle.store.stall()
     }
 
-    /// Hands leadership over and asks for no votes, whenever the log has stalled. Runs until the group stops.
+    /// Hands leadership over and disables elections whenever the log has stalled. Runs until the group stops.
     pub(crate) async fn stand_aside_while_stalled(self) {
         let handle = &self.inner.handle;
         let mut health = handle.store.health();
@@ -22,10 +22,10 @@ impl Group {
                 handle.raft.runtime_config().elect(!is_stalled);
             }
             if is_stalled {
-                // Again and again: the node that can take over may come later.
+                // Keep retrying, because a node that can take over may appear later.
                 self.hand_over().await;
             }
-            // Changed or not, the next look finds what is true.
+            // A timeout needs no handling, because the loop checks again.
             let _ = timeout(POLL_INTERVAL, health.changed()).await;
         }
     }

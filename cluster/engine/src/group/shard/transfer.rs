@@ -1,8 +1,8 @@
-//! Handing leadership over.
+//! Leadership transfer.
 //!
-//! Once the others know of it, openraft's leader takes no proposals any more, whatever comes of it: they elect the target, or
-//! whoever is first if the target is gone. So the target has to answer before, and there is one attempt, which costs no
-//! more than an election.
+//! Once a transfer is announced, openraft's leader accepts no more proposals, whether or not the transfer succeeds. The others
+//! elect the target or, if it is gone, the first candidate. So the target must answer a heartbeat beforehand, and there is only
+//! one attempt, which costs no more than an election.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -17,17 +17,17 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::{Group, Member, ProposeError};
 use crate::raft::type_config::PacedTypes;
 
-/// The target answers a heartbeat within this time, or it is not asked.
+/// The target must answer a heartbeat within this time, or the transfer does not start.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 /// On shutdown another node gets this long to take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(1);
-/// Two for a heartbeat, and one each for the announcement, the vote and the first append.
+/// The round trips of a transfer: two for a heartbeat, and one each for the announcement, the vote and the first append.
 const TRANSFER_ROUND_TRIPS: u32 = 5;
 
 /// Why leadership was not handed over.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransferError {
-    /// The target does not answer. This node leads on, and nothing was changed.
+    /// The target does not answer. This node remains the leader, and nothing was changed.
     #[error("node {} does not answer", place::of(*.0))]
     Silent(u64),
     /// This node can't hand over, or it is not known who leads.
@@ -35,12 +35,12 @@ pub enum TransferError {
     Failed(#[from] ProposeError),
 }
 
-/// A voter that the leader could hand over to.
+/// A voter that is a candidate for a leadership transfer.
 #[derive(Clone, Debug)]
 pub struct Heir {
-    /// Which one.
+    /// The candidate.
     pub member: Member,
-    /// It does not want to lead.
+    /// Whether the candidate is drained, and so should not lead.
     pub is_drained: bool,
 }
 
@@ -79,7 +79,7 @@ impl Group {
         Ok(elected.map_err(|_| ProposeError::Unknown)??)
     }
 
-    /// Whether a node answers what this leader sends from now on.
+    /// Whether `node` acknowledges a heartbeat that this leader sends after this call.
     async fn is_heard(&self, node: u64) -> bool {
         let mut metrics = self.inner.handle.raft.metrics();
         let began = InstantOf::<PacedTypes>::now();
@@ -87,7 +87,7 @@ impl Group {
             loop {
                 {
                     let now = metrics.borrow_watched();
-                    // When the last heartbeat that it answered was sent.
+                    // This is the send time of the last heartbeat that the node acknowledged.
                     let answered = now.heartbeat.as_ref().and_then(|nodes| nodes.get(&node));
                     if answered.copied().flatten().is_some_and(|at| *at > began) {
                         return true;
@@ -101,7 +101,7 @@ impl Group {
         timeout(self.timeout_for(node, ANSWER_TIMEOUT), heard).await.unwrap_or(false)
     }
 
-    /// The other voters that could lead, the best one first: it is not drained, it answers, and it lags least.
+    /// Returns the other voters as transfer candidates, best first: not drained, then alive, then with the least lag.
     pub async fn heirs(&self) -> Vec<Heir> {
         let status = self.status();
         let mut voters = status.members;
@@ -117,12 +117,12 @@ impl Group {
         heirs
     }
 
-    /// Hands leadership over, if this node has it and there is somebody. A drained node is better than an election.
+    /// Hands leadership over if this node leads and another voter is alive. Even a drained voter is better than an election.
     pub async fn hand_over(&self) {
         self.hand_over_to(|_| true).await;
     }
 
-    /// The same, but never to a drained node.
+    /// Like [`Self::hand_over`], but never picks a drained node.
     pub async fn step_aside(&self) {
         self.hand_over_to(|heir| !heir.is_drained).await;
     }
@@ -137,7 +137,7 @@ impl Group {
             match self.transfer(member.id, HAND_OVER_TIMEOUT).await {
                 Ok(_) => return,
                 Err(TransferError::Silent(_)) => {}
-                // A node whose log has stalled can't store who leads after it.
+                // A node whose log has stalled can't persist who its successor is.
                 Err(TransferError::Failed(ProposeError::Unknown)) if self.stall().is_some() => {
                     return;
                 }

@@ -1,4 +1,4 @@
-//! Who votes, and where the members are.
+//! Reads and changes the set of voters, and looks up members' addresses.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -15,11 +15,11 @@ use crate::raft::types::after;
 
 /// A copy of the state, to which all entries of the log were applied.
 pub struct WholeLog {
-    /// The copy.
+    /// The resulting state.
     pub shard: Shard,
-    /// The last entry in it.
+    /// The index of the last entry that was applied to it.
     pub index: u64,
-    /// So many of the last entries were not known to be committed.
+    /// The number of trailing entries that were not known to be committed.
     pub unconfirmed: u64,
 }
 

@@ -1,62 +1,62 @@
-//! What a member knows of the processes that run as the members of its cluster. Pure: time comes in as numbers.
+//! Tracks the processes that run as members of this cluster. It does no I/O, and time is passed in as numbers.
 //!
-//! Two processes of one data folder mean that the folder was copied. The one that began later must end, never both, and
-//! a process that died must not make its successor end. So a member first tells the earlier one that it stays. Only a
-//! process that lives can read that; it says so with each call from then on, and only then is the later one told to end.
+//! Two processes with one data folder mean that the folder was copied. The one that started later must stop, but never both, and
+//! a dead process must not make its successor stop. So a member first notifies the earlier process that it stays. Only a live
+//! process can read that, and it acknowledges it in each further call. Only then is the later process ordered to stop.
 
 use std::collections::BTreeMap;
 
 use crate::disk::identity::Id;
 
-/// Processes of one folder that are remembered. Those of earlier starts are among them.
+/// The number of processes remembered for each data folder, including those of earlier starts.
 pub const PROCESSES_MAX: usize = 8;
 
-/// A process, as it says itself.
+/// A process's description of itself.
 #[derive(Clone, Debug)]
 pub struct Process {
-    /// Drawn when it started.
+    /// A random id, chosen when the process started.
     pub id: Id,
-    /// Since it started, ms.
+    /// The time since the process started, in milliseconds.
     pub age_ms: u64,
-    /// The processes over which it was told to stay.
+    /// The rival processes against which this one was told to stay.
     pub stays_over: Vec<Id>,
 }
 
-/// What a process is told of another one of its folder.
+/// A member's verdict on a calling process, relative to another process of the same data folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Word {
-    /// There is no other one.
+    /// No other process is known.
     Alone,
-    /// This one began earlier, and may be dead.
+    /// The named process started earlier, but may be dead.
     Unsettled(Id),
-    /// The process stays: this one began later.
+    /// The caller stays, because the named process started later.
     Stays(Id),
-    /// The process must end: this one lives, and knows that it stays.
+    /// The caller must stop, because the named process is alive and has acknowledged that it stays.
     Ends(Id),
 }
 
-/// The processes of each folder.
+/// The known processes of each data folder.
 #[derive(Debug, Default)]
 pub struct Callers {
-    /// Whoever called last comes last.
+    /// Each list is ordered by the time of the last call, the most recent last.
     folders: BTreeMap<Id, Vec<Caller>>,
 }
 
 #[derive(Debug)]
 struct Caller {
     process: Id,
-    /// By this node's clock, ms: the earliest that any of its calls allows.
+    /// The start time on this node's clock: the earliest one that any of its calls implies.
     began_ms: i64,
     stays_over: Vec<Id>,
 }
 
 impl Callers {
-    /// Forgets the folders that are no member's any more.
+    /// Forgets the data folders that no longer belong to a member.
     pub fn keep(&mut self, is_member: impl Fn(Id) -> bool) {
         self.folders.retain(|folder, _| is_member(*folder));
     }
 
-    /// A process of `folder` calls, at `now_ms` of this node's clock. Answers what it is to be told.
+    /// Records a call from a process of `folder` at `now_ms` on this node's clock, and returns the verdict for it.
     pub fn hear(&mut self, folder: Id, process: Process, now_ms: i64) -> Word {
         let callers = self.folders.entry(folder).or_default();
         let age_ms = i64::try_from(process.age_ms).unwrap_or(i64::MAX);
@@ -77,7 +77,7 @@ impl Callers {
 
 impl Caller {
     fn word(&self, others: &[Self]) -> Word {
-        // Once the other one knows that it stays, that holds, whatever is known of their ages by now.
+        // Once the other process has acknowledged that it stays, that is final, whatever is learned about their ages later.
         if let Some(other) = others.iter().find(|other| other.stays_over.contains(&self.process)) {
             return Word::Ends(other.process);
         }
@@ -126,7 +126,7 @@ mod tests {
             let word = call(&mut callers, Id([life; 16]), now_ms, &[], now_ms + 1);
             assert!(matches!(word, Word::Unsettled(_)), "{word:?}");
         }
-        // What it sent before it died comes late.
+        // A call that the dead process had sent arrives late.
         let mut callers = Callers::default();
         call(&mut callers, NEW, 5_000, &[], 5_100);
         call(&mut callers, OLD, 0, &[], 9_000);

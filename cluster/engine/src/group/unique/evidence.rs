@@ -1,34 +1,34 @@
-//! What a node concludes from all that it was told about itself. Pure.
+//! Decides from the peers' reports whether this node must stop. It does no I/O.
 
 use super::callers::{PROCESSES_MAX, Word};
 use crate::disk::identity::Id;
 
-/// Why a node must not go on.
+/// Why a node must stop. A `place` is the node id given by `--id`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unfit {
-    /// The membership has gone on without it.
+    /// Another node has replaced this one in the membership.
     #[error(
         "node {place} was replaced: another data folder votes in its place. Its data folder must never be used again: move it away. \
          If the other one is lost too, run `jam --servers … cluster replace {place}` and start jamd with an empty folder"
     )]
     Replaced {
-        /// This node.
+        /// This node's Raft id.
         node: u64,
-        /// Its place.
+        /// This node's `--id`.
         place: u64,
-        /// Who has it.
+        /// The Raft id of the replacement.
         by: u64,
     },
-    /// An operator has taken it out of the cluster.
+    /// An operator has removed this node from the cluster.
     #[error(
         "node {place} was removed from its cluster. Its data folder must never be used again: move it away. To bring the node \
          back, run `jam --servers … cluster add {place}` and start jamd with an empty folder"
     )]
     Removed {
-        /// Its place.
+        /// This node's `--id`.
         place: u64,
     },
-    /// Another process of the same data folder runs.
+    /// Another process runs with the same data folder.
     #[error(
         "another process, which started earlier, runs as node {}{}: this data folder or that one is a copy of the other. \
          Remove the copy; only one of them may ever run",
@@ -36,9 +36,9 @@ pub enum Unfit {
         where_it_is(.address)
     )]
     Copied {
-        /// This node.
+        /// This node's Raft id.
         node: u64,
-        /// Where the other one answers, if it was met there.
+        /// The address at which the other process answered, if it did.
         address: Option<String>,
     },
 }
@@ -47,14 +47,14 @@ fn where_it_is(address: &Option<String>) -> String {
     address.as_ref().map(|address| format!(" at {address}")).unwrap_or_default()
 }
 
-/// All that a process was told about itself since it started.
+/// Everything that peers have reported about this process since it started.
 #[derive(Clone, Debug, Default)]
 pub struct Evidence {
-    /// The latest node that votes in its place, by members that know this one's folder no more.
+    /// The highest Raft id that votes under this node id, according to members that no longer know this data folder.
     holder: u64,
-    /// A member said that the log has taken its place away, and that it is no member any more. That is for good.
+    /// Whether a member has reported that the log removed this node id, and that the node has left the membership. This is final.
     is_removed: bool,
-    /// Other processes of the same folder, the last ones that anything was said of.
+    /// The most recently reported other processes of the same data folder.
     others: Vec<Said>,
 }
 
@@ -67,17 +67,18 @@ struct Said {
 }
 
 impl Evidence {
-    /// A member says that `node` votes in this one's place, and that this one's folder is no member's any more.
+    /// Records a report that the Raft id `node` votes under this node's id, and that this data folder no longer belongs to a
+    /// member.
     pub fn held_by(&mut self, node: u64) {
         self.holder = self.holder.max(node);
     }
 
-    /// A member says whether this node was removed.
+    /// Records a member's report of whether this node was removed.
     pub fn removed(&mut self, is_removed: bool) {
         self.is_removed |= is_removed;
     }
 
-    /// A member says this of another process.
+    /// Records a member's verdict concerning another process.
     pub fn told(&mut self, word: Word) {
         match word {
             Word::Stays(other) => self.of(other).stays = true,
@@ -86,12 +87,12 @@ impl Evidence {
         }
     }
 
-    /// Another process of this folder answered at `address`.
+    /// Records that another process of this data folder answered at `address`.
     pub fn met(&mut self, other: Id, address: &str) {
         self.of(other).address = Some(address.to_owned());
     }
 
-    /// The processes over which this one was told to stay: to be said with each call.
+    /// Returns the processes against which this one was told to stay. Each call includes them as an acknowledgement.
     pub fn stays_over(&self) -> Vec<Id> {
         self.others.iter().filter(|said| said.stays).map(|said| said.other).collect()
     }
@@ -109,12 +110,14 @@ impl Evidence {
         self.others.last_mut().expect("it was pushed")
     }
 
-    /// What the process `own` of the node `node` at `place` is to make of it: `None`, go on.
+    /// Decides whether the process `own`, with the Raft id `node` and the node id `place`, must stop. `None` means that it
+    /// continues.
     ///
-    /// A member's word about a place is as old as that member's log, so a node is replaced only by one of a higher id: ids
-    /// rise. Members may disagree about which of two processes began earlier. Whoever is told to end knows that the
-    /// other one was told to stay (see [`super::callers`]). If both were told both, the smaller id stays. So one of
-    /// them ends, and never both.
+    /// A member's report is only as recent as its log. Raft ids increase, so only a higher id counts as a replacement.
+    ///
+    /// Members may disagree about which of two processes started earlier. A process that is told to stop knows that the other one
+    /// was told to stay (see [`super::callers`]). If both received both verdicts, the smaller process id stays. So exactly one of
+    /// them stops.
     pub fn conclude(&self, own: Id, node: u64, place: u64) -> Option<Unfit> {
         if self.holder > node {
             return Some(Unfit::Replaced { node, place, by: self.holder });
@@ -147,12 +150,12 @@ mod tests {
         let copied = || Some(Unfit::Copied { node: 3, address: None });
         let replaced = |by| Some(Unfit::Replaced { node: 3, place: 3, by });
         for (own, told, concluded) in [
-            // Silence is no refusal, and neither is not knowing.
+            // Neither silence nor an undecided verdict stops the process.
             (LOW, vec![], None),
             (LOW, vec![Holder(0)], None),
             (LOW, vec![Says(Word::Alone)], None),
             (LOW, vec![Says(Word::Unsettled(HIGH))], None),
-            // A member that lags knows the holder before this one.
+            // A lagging member reports this node's predecessor.
             (LOW, vec![Holder(2)], None),
             (LOW, vec![Holder(0), Holder(101), Holder(0)], replaced(101)),
             (LOW, vec![Holder(102), Holder(101), Says(Word::Ends(HIGH))], replaced(102)),
@@ -162,7 +165,7 @@ mod tests {
             // Members disagree.
             (LOW, vec![Says(Word::Ends(HIGH)), Says(Word::Stays(HIGH))], None),
             (HIGH, vec![Says(Word::Stays(LOW)), Says(Word::Ends(LOW))], copied()),
-            // One of two others.
+            // The process wins against one rival and loses against another.
             (LOW, vec![Says(Word::Stays(HIGH)), Says(Word::Ends(Id([3; 16])))], copied()),
         ] {
             let mut evidence = Evidence::default();
@@ -199,8 +202,8 @@ mod tests {
         );
     }
 
-    /// Two processes of one folder and some members. Messages are lost on the way there and back, members start anew, and
-    /// the ages that they see are wrong.
+    /// Simulates two processes of one data folder and some members. Requests and replies get lost, members restart, and the ages
+    /// that they see are wrong.
     struct Game {
         draws: u64,
         members: Vec<Callers>,
@@ -223,7 +226,7 @@ mod tests {
             game
         }
 
-        /// Below `end`. SplitMix64.
+        /// Returns a random number below `end`, using SplitMix64.
         fn draw(&mut self, end: u64) -> u64 {
             self.draws = self.draws.wrapping_add(0x9e37_79b9_7f4a_7c15);
             let mixed = (self.draws ^ (self.draws >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -267,7 +270,7 @@ mod tests {
                 let age_ms = game.draw(1000);
                 game.call(from, to, lost, age_ms, now_ms);
             }
-            // From now on all works: whoever still runs asks everybody.
+            // From now on nothing fails, and each running process calls every member.
             for _ in 0..8 {
                 for from in 0..2 {
                     for to in 0..game.members.len() {

@@ -1,11 +1,11 @@
-//! What the budgets of connections bound, and whom they close.
+//! Tests what the send budgets limit, and which connections they close.
 
 use futures_util::FutureExt;
 use tokio::task::unconstrained;
 
 use super::*;
 
-/// Each has an address of its own.
+/// Returns a distinct IP address for each `number`.
 fn peer(number: u8) -> SocketAddr {
     ([192, 0, 2, number], 4000).into()
 }
@@ -43,7 +43,7 @@ async fn a_connection_that_keeps_what_was_ended_is_closed() {
     let giving = line.clone();
     let (tell, told) = tokio::sync::oneshot::channel();
     tokio::spawn(abort::endable(async move {
-        // As the connection has it, whatever becomes of the answer.
+        // The piece outlives its response, as it does in a connection's buffer.
         drop(tell.send(give(&giving, 1).await));
         std::future::pending().await
     }));
@@ -68,7 +68,7 @@ async fn while_others_wait_for_room_the_stuck_are_closed_soon() {
     assert!(honest.piece(1).now_or_never().is_none());
     assert_eq!(lines.end_stuck(Instant::now() + STUCK_IN_NEED_TIMEOUT), 64);
     drop(untaken.pop());
-    // Tokio has a task that did so much wait for its next turn.
+    // Tokio's cooperative scheduling makes a task that has done this much wait for its next turn.
     tokio::task::yield_now().await;
     assert!(honest.piece(1).now_or_never().is_some());
 }

@@ -81,8 +81,8 @@ fn what_does_not_fit_comes_next() {
 }
 
 proptest! {
-    /// Against the rule in its plainest words: everything comes out once, a session's in order, and no origin that waits is
-    /// passed over while another one has two turns.
+    /// Checks the basic rules: every item comes out once, a session's items stay in order, and no waiting origin is passed over
+    /// while another one has two turns.
     #[test]
     fn everything_comes_once_and_in_turns(
         pushes in prop::collection::vec((0_u8..4, 0_u8..3), 0..200),

@@ -1,4 +1,4 @@
-//! A leader that answers some and leaves others waiting, over a connection in memory.
+//! Tests the queues over an in-memory connection, against a leader that answers some proposals and leaves others pending.
 
 use std::io;
 use std::net::SocketAddr;
@@ -21,7 +21,7 @@ use tonic::{Request, Response, Status};
 use super::*;
 use crate::net::credential::Credential;
 
-/// The origin, and the session, of those who wait.
+/// The origin and the session whose proposals are never answered.
 const GREEDY: u8 = 1;
 
 struct Leader;
@@ -60,7 +60,7 @@ impl Forward for Leader {
     }
 }
 
-/// A network that gives one connection, and no more.
+/// A network that provides exactly one connection.
 #[derive(Debug)]
 struct OneConnection(Mutex<Option<DuplexStream>>);
 
