@@ -22,7 +22,7 @@ use crate::metrics::evictions::Evictions;
 pub(crate) const BUCKETS: [f64; 10] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0, 5.0];
 
 /// The half-life of a slow commit in the estimate. It matters when commits are rare, because the estimate delays user commands.
-const COMMIT_HALVES_MS: f64 = 5_000.0;
+const COMMIT_HALF_LIFE_MS: f64 = 5_000.0;
 
 /// Counters of this process.
 #[derive(Debug)]
@@ -138,8 +138,8 @@ impl Metrics {
     /// Returns an estimate of the current worst-case commit time, in nanoseconds.
     pub fn recent_commit_ns(&self) -> i64 {
         let quiet_ms = self.now_ms() - self.recent_commit_ms.load(Relaxed);
-        let fades = (-quiet_ms as f64 / COMMIT_HALVES_MS).exp2();
-        (self.recent_commit_ns.load(Relaxed) as f64 * fades) as i64
+        let decay = (-quiet_ms as f64 / COMMIT_HALF_LIFE_MS).exp2();
+        (self.recent_commit_ns.load(Relaxed) as f64 * decay) as i64
     }
 
     /// How long this node has run.
@@ -210,7 +210,7 @@ impl Page {
     pub fn gauge(&mut self, name: &str, help: &str, value: f64) {
         let mut gauge = Gauge::default();
         gauge.set_value(value);
-        self.one(name, help, MetricType::GAUGE, Metric::from_gauge(gauge));
+        self.add_sample(name, help, MetricType::GAUGE, Metric::from_gauge(gauge));
     }
 
     /// Adds a value that only rises while the process runs.
@@ -224,10 +224,10 @@ impl Page {
         let mut metric = Metric::default();
         counter.set_value(sum);
         metric.set_counter(counter);
-        self.one(name, help, MetricType::COUNTER, metric);
+        self.add_sample(name, help, MetricType::COUNTER, metric);
     }
 
-    fn one(&mut self, name: &str, help: &str, kind: MetricType, metric: Metric) {
+    fn add_sample(&mut self, name: &str, help: &str, kind: MetricType, metric: Metric) {
         let mut family = MetricFamily::default();
         family.set_name(name.to_owned());
         family.set_help(help.to_owned());

@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_code_travels() {
+    fn a_status_carries_the_error_code() {
         let status = Status::from(ApiError::NoQuorum);
         assert_eq!(ErrorCode::of(&status), Some(ErrorCode::NoQuorum));
         assert_eq!(status.code(), Code::Unavailable);

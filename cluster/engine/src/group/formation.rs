@@ -43,7 +43,7 @@ use crate::raft::observer::ApplyObserver;
 use crate::raft::reopen::rewrite;
 use crate::raft::store::{Store, StoreError};
 use crate::raft::unfinished::finish_changes;
-use join::Entry;
+use join::Admission;
 use service::PeerService;
 
 /// The interval between rounds of querying the peers.
@@ -53,10 +53,10 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 /// Members must deny for this many rounds that this node id awaits a replacement. A lagging member may not know of it yet.
 const REFUSED_ROUNDS: u32 = 8;
 /// The number of rounds between log lines that say what this node is waiting for.
-const TELL_EVERY_ROUNDS: u32 = 20;
+const LOG_EVERY_ROUNDS: u32 = 20;
 
 /// The first such line comes after a second. An operator who starts nodes by hand takes longer than that to start the next one.
-const TELL_FIRST_ROUND: u32 = 4;
+const LOG_FIRST_ROUND: u32 = 4;
 
 /// The subfolder of the data folder that holds partly received snapshots.
 const INCOMING_SNAPSHOTS: &str = "incoming-snapshots";
@@ -309,24 +309,26 @@ impl Local {
                 restore::expect_empty(&answers)?;
             }
             // A lagging peer may name an older Raft id, so take the highest.
-            let waiting = answers.values().flatten().filter_map(waiting_id);
-            let waiting = waiting.max_by_key(|(_, node)| *node);
-            if let Some((cluster, node)) = waiting {
+            let reserved = answers.values().flatten().filter_map(reserved_id);
+            let reserved = reserved.max_by_key(|(_, node)| *node);
+            if let Some((cluster, node)) = reserved {
                 self.check_role(node)?;
-                match self.enter(cluster, node).await {
-                    Entry::Open => return Ok(self.step(Stage::Joining, cluster, node).await?),
-                    Entry::Refused => refused += 1,
-                    Entry::Unknown => {}
+                match self.request_admission(cluster, node).await {
+                    Admission::Granted => {
+                        return Ok(self.step(Stage::Joining, cluster, node).await?);
+                    }
+                    Admission::Refused => refused += 1,
+                    Admission::Unknown => {}
                 }
             }
-            let mut begun = false;
+            let mut cluster_exists = false;
             let mut taken = false;
             for answer in answers.values().flatten() {
                 let is_member = answer.stage() == WireStage::Member;
-                begun |= is_member;
+                cluster_exists |= is_member;
                 taken |= is_member && answer.place_is_taken;
             }
-            if waiting.is_none() && begun {
+            if reserved.is_none() && cluster_exists {
                 *(if taken { &mut refused } else { &mut unknown }) += 1;
                 if unknown >= REFUSED_ROUNDS * 5 {
                     return Err(StartError::NotInCluster { place: self.config.place });
@@ -346,7 +348,7 @@ impl Local {
                 self.check_role(self.config.place)?;
                 return Ok(self.step(Stage::Forming, Id::random(), self.config.place).await?);
             }
-            if round % TELL_EVERY_ROUNDS == TELL_FIRST_ROUND {
+            if round % LOG_EVERY_ROUNDS == LOG_FIRST_ROUND {
                 self.log_silent(&answers);
             }
             // An error means that the `Folder` was dropped, and this node with it.
@@ -407,9 +409,9 @@ impl Local {
 }
 
 /// Returns the cluster id and the Raft id that are reserved for the caller of `Hello`, if there are any.
-fn waiting_id(answer: &HelloReply) -> Option<(Id, u64)> {
-    let waits = answer.stage() == WireStage::Member && answer.replacement != 0;
-    waits
+fn reserved_id(answer: &HelloReply) -> Option<(Id, u64)> {
+    let is_reserved = answer.stage() == WireStage::Member && answer.replacement != 0;
+    is_reserved
         .then(|| Id::from_wire(&answer.cluster))
         .flatten()
         .map(|cluster| (cluster, answer.replacement))

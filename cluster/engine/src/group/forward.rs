@@ -132,7 +132,7 @@ impl Forwarder {
                 }
             })
             .await;
-        let outcome = with_earlier(outcome, lost);
+        let outcome = overall_outcome(outcome, lost);
         self.metrics.proposed(outcome.as_ref().map(|_| ()));
         log_outcome(about, &outcome, began.elapsed());
         outcome
@@ -258,7 +258,7 @@ impl Forwarder {
                 ApiError::Unavailable(_) if !*lost => now >= unavailable_until,
                 _ => now >= deadline,
             };
-            if let Some(refusal) = self.last_word(refusal, *lost, is_over) {
+            if let Some(refusal) = self.final_error(refusal, *lost, is_over) {
                 return Err(refusal);
             }
             tokio::select! {
@@ -270,7 +270,7 @@ impl Forwarder {
 
     /// Returns the final error after an attempt that ended in `refusal`, or `None` to retry. `lost` says whether any attempt was
     /// lost, and `is_over` whether the time for retries has run out.
-    fn last_word(&self, refusal: ApiError, lost: bool, is_over: bool) -> Option<ApiError> {
+    fn final_error(&self, refusal: ApiError, lost: bool, is_over: bool) -> Option<ApiError> {
         if lost {
             return is_over.then_some(ApiError::Unknown);
         }
@@ -335,7 +335,7 @@ async fn leader_changed(statuses: &mut watch::Receiver<GroupStatus>, leader: Opt
 }
 
 /// Returns the overall outcome, given that of the last attempt and whether an earlier attempt was lost.
-fn with_earlier(outcome: Result<Outcome, ApiError>, lost: bool) -> Result<Outcome, ApiError> {
+fn overall_outcome(outcome: Result<Outcome, ApiError>, lost: bool) -> Result<Outcome, ApiError> {
     match outcome {
         Ok(outcome) if lost && !outcome.settles_earlier_attempts() => Err(ApiError::Unknown),
         outcome => outcome,
@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_that_is_gone_says_nothing_of_a_lost_attempt() {
+    fn a_session_rejection_leaves_a_lost_attempt_unknown() {
         let unknown_after_a_loss = [
             rejected(Rejection::SessionExpired),
             rejected(Rejection::Stale { number: 1, last: 2 }),
@@ -368,17 +368,17 @@ mod tests {
             Outcome::TracksFull(3),
         ];
         for outcome in unknown_after_a_loss {
-            assert_eq!(with_earlier(Ok(outcome.clone()), false), Ok(outcome.clone()));
+            assert_eq!(overall_outcome(Ok(outcome.clone()), false), Ok(outcome.clone()));
             assert_eq!(
-                with_earlier(Ok(outcome.clone()), true),
+                overall_outcome(Ok(outcome.clone()), true),
                 Err(ApiError::Unknown),
                 "{outcome:?}"
             );
         }
         // The session stores the room's reply, so that reply holds for every attempt.
-        let judged = rejected(Rejection::NoHistory);
-        assert_eq!(with_earlier(Ok(judged.clone()), true), Ok(judged));
+        let decided = rejected(Rejection::NoHistory);
+        assert_eq!(overall_outcome(Ok(decided.clone()), true), Ok(decided));
         let opened = Outcome::SessionOpened { existed: Some(true) };
-        assert_eq!(with_earlier(Ok(opened.clone()), true), Ok(opened));
+        assert_eq!(overall_outcome(Ok(opened.clone()), true), Ok(opened));
     }
 }

@@ -15,9 +15,9 @@ use crate::metrics::Page;
 use crate::task::bucket::Bucket;
 
 /// The burst limit: just enough for an operator who moves leadership away from one machine after another.
-const MOVES_AT_ONCE: u32 = 3;
+const TRANSFER_BURST: u32 = 3;
 /// A listener syncs to a new leader within a second. After this long, the clocks can tolerate another change.
-const MOVE_EVERY: Duration = Duration::from_secs(10);
+const TRANSFER_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The leader changes that this node has seen.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub struct LeaderChanges {
 
 impl Default for LeaderChanges {
     fn default() -> Self {
-        let allowance = Mutex::new(Bucket::new(MOVES_AT_ONCE, MOVE_EVERY, Instant::now()));
+        let allowance = Mutex::new(Bucket::new(TRANSFER_BURST, TRANSFER_INTERVAL, Instant::now()));
         Self { allowance, seen: AtomicU64::default() }
     }
 }
@@ -39,14 +39,14 @@ impl LeaderChanges {
         let mut changes = group.status_changes();
         let mut last = None;
         loop {
-            let leads = {
+            let leadership = {
                 let status = changes.borrow_and_update();
                 status.leader.map(|leader| (status.term, leader))
             };
-            if let Some(leads) = leads
-                && last.replace(leads).is_some_and(|last| last != leads)
+            if let Some(leadership) = leadership
+                && last.replace(leadership).is_some_and(|last| last != leadership)
             {
-                self.moved(Instant::now());
+                self.record_change(Instant::now());
             }
             if changes.changed().await.is_err() {
                 return;
@@ -66,7 +66,7 @@ impl LeaderChanges {
     }
 
     /// Records a leader change. Elections count too, but can't be refused: if the allowance is empty, it just stays empty.
-    fn moved(&self, now: Instant) {
+    fn record_change(&self, now: Instant) {
         self.seen.fetch_add(1, Relaxed);
         self.lock().take(1, now);
     }
@@ -81,17 +81,17 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn after_some_moves_the_leader_stays_for_a_while() {
-        let moves = LeaderChanges::default();
+    async fn transfers_are_rate_limited_after_a_burst() {
+        let changes = LeaderChanges::default();
         let now = Instant::now();
-        for _ in 0..MOVES_AT_ONCE {
-            assert_eq!(moves.wait(now), Duration::ZERO);
-            moves.moved(now);
+        for _ in 0..TRANSFER_BURST {
+            assert_eq!(changes.wait(now), Duration::ZERO);
+            changes.record_change(now);
         }
-        assert_eq!(moves.wait(now), MOVE_EVERY);
+        assert_eq!(changes.wait(now), TRANSFER_INTERVAL);
         // Elections do not extend the wait while the allowance is empty.
-        moves.moved(now);
-        assert_eq!(moves.wait(now), MOVE_EVERY);
-        assert_eq!(moves.wait(now + MOVE_EVERY), Duration::ZERO);
+        changes.record_change(now);
+        assert_eq!(changes.wait(now), TRANSFER_INTERVAL);
+        assert_eq!(changes.wait(now + TRANSFER_INTERVAL), Duration::ZERO);
     }
 }

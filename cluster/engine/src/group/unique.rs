@@ -25,7 +25,7 @@ use crate::raft::handle::Handle;
 use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::type_config::TypeConfig;
 use crate::task::poll;
-use callers::{Callers, PROCESSES_MAX, Process, Word};
+use callers::{Callers, PROCESSES_MAX, Process, Verdict};
 use evidence::{Evidence, Unfit};
 
 /// The timeout of the round before Raft starts. A peer that answers at all does so well within it.
@@ -68,25 +68,30 @@ impl Unique {
 
     /// Adds this process's id to a `Hello` reply. If Raft runs here and the caller identified its process, also adds what this
     /// node knows about the caller.
-    pub fn answer(&self, asks: &HelloRequest, raft: Option<&Arc<Handle>>, reply: &mut HelloReply) {
-        self.answer_with(asks, raft, reply);
+    pub fn answer(
+        &self,
+        request: &HelloRequest,
+        raft: Option<&Arc<Handle>>,
+        reply: &mut HelloReply,
+    ) {
+        self.answer_with(request, raft, reply);
     }
 
     pub(super) fn answer_with(
         &self,
-        asks: &HelloRequest,
+        request: &HelloRequest,
         raft: Option<&Arc<Handle<impl TypeConfig>>>,
         reply: &mut HelloReply,
     ) {
         reply.process = self.process.0.to_vec().into();
         let Some(handle) = raft else { return };
-        let asked = asks.process.as_ref().and_then(|wire| {
+        let asked = request.process.as_ref().and_then(|wire| {
             let id = Id::from_wire(&wire.id)?;
             let stays_over = wire.stays_over.iter().take(PROCESSES_MAX);
             let stays_over = stays_over.filter_map(|id| Id::from_wire(id)).collect();
             Some(Process { id, age_ms: wire.age_ms, stays_over })
         });
-        let (Some(process), Some(folder)) = (asked, Id::from_wire(&asks.incarnation)) else {
+        let (Some(process), Some(folder)) = (asked, Id::from_wire(&request.incarnation)) else {
             return;
         };
         // A process that is stopping no longer reports on others.
@@ -98,25 +103,25 @@ impl Unique {
         let mut report = FolderReport::default();
         if folder == own || folders.contains(&folder.0) {
             let mut state = self.lock();
-            state.callers.keep(|folder| folder == own || folders.contains(&folder.0));
-            let mut word = state.callers.hear(folder, process.clone(), self.age_ms());
+            state.callers.retain_members(|folder| folder == own || folders.contains(&folder.0));
+            let mut verdict = state.callers.record_call(folder, process.clone(), self.age_ms());
             if folder == own {
-                self.hear_itself(&mut state, own);
-                word = state.callers.hear(folder, process, self.age_ms());
+                self.record_own_call(&mut state, own);
+                verdict = state.callers.record_call(folder, process, self.age_ms());
             }
-            let (other, claim) = match word {
-                Word::Alone => (None, Claim::Unsettled),
-                Word::Unsettled(other) => (Some(other), Claim::Unsettled),
-                Word::Stays(other) => (Some(other), Claim::Stays),
-                Word::Ends(other) => (Some(other), Claim::Ends),
+            let (other, claim) = match verdict {
+                Verdict::Alone => (None, Claim::Unsettled),
+                Verdict::Unsettled(other) => (Some(other), Claim::Unsettled),
+                Verdict::Stays(other) => (Some(other), Claim::Stays),
+                Verdict::Ends(other) => (Some(other), Claim::Ends),
             };
             report.other = other.map(|other| other.0.to_vec().into()).unwrap_or_default();
             report.set_claim(claim);
         } else {
-            report.holder = handle.voter_at(asks.place).unwrap_or(0);
+            report.holder = handle.voter_at(request.place).unwrap_or(0);
             // Decide by the Raft id, because a lagging member does not know the data folder of a new node either.
             let is_superseded =
-                asks.node != 0 && handle.state.read().shard.is_superseded(asks.node);
+                request.node != 0 && handle.state.read().shard.is_superseded(request.node);
             report.is_removed = report.holder == 0 && is_superseded;
         }
         reply.folder = Some(report);
@@ -124,13 +129,13 @@ impl Unique {
 
     /// Records a call from this process to itself. When another process of the same data folder calls, this one acts as the
     /// arbitrating member for both.
-    fn hear_itself(&self, state: &mut State, folder: Id) {
+    fn record_own_call(&self, state: &mut State, folder: Id) {
         for _ in 0..ASK_AGAIN_MAX {
             let stays_over = state.evidence.stays_over();
             let own = Process { id: self.process, age_ms: self.age_ms() as u64, stays_over };
-            let word = state.callers.hear(folder, own, self.age_ms());
-            state.evidence.told(word);
-            if !matches!(word, Word::Stays(_)) {
+            let verdict = state.callers.record_call(folder, own, self.age_ms());
+            state.evidence.told(verdict);
+            if !matches!(verdict, Verdict::Stays(_)) {
                 return;
             }
         }
@@ -228,20 +233,23 @@ impl Asker {
     }
 
     /// Queries all addresses concurrently, and decides from all evidence so far whether this node must stop.
-    async fn round(&self, addresses: BTreeSet<String>, ttl: Duration) -> Option<Unfit> {
+    async fn round(&self, addresses: BTreeSet<String>, time_limit: Duration) -> Option<Unfit> {
         self.unique.lock().unsettled = false;
-        join_all(addresses.iter().map(|address| timeout(ttl, self.ask(address, ttl)))).await;
+        join_all(
+            addresses.iter().map(|address| timeout(time_limit, self.ask(address, time_limit))),
+        )
+        .await;
         let node = self.own.node.unwrap_or(self.own.place);
         self.unique.lock().evidence.conclude(self.unique.process, node, self.own.place)
     }
 
-    async fn ask(&self, address: &str, ttl: Duration) {
+    async fn ask(&self, address: &str, time_limit: Duration) {
         for _ in 0..ASK_AGAIN_MAX {
             let Ok(mut client) = self.links.client(address, Traffic::Quick) else { return };
-            let request = self.links.request(self.hello(), ttl);
+            let request = self.links.request(self.hello(), time_limit);
             // Silence, or a refusal to answer, proves nothing.
             let Ok(reply) = client.hello(request).await else { return };
-            if !self.heard(address, &reply.into_inner()) {
+            if !self.record_reply(address, &reply.into_inner()) {
                 return;
             }
         }
@@ -264,7 +272,7 @@ impl Asker {
     }
 
     /// Records a reply. Returns true if it says that this process wins, which must be acknowledged to the peer that sent it.
-    fn heard(&self, address: &str, reply: &HelloReply) -> bool {
+    fn record_reply(&self, address: &str, reply: &HelloReply) -> bool {
         let Some(process) = Id::from_wire(&reply.process) else { return false };
         if process == self.unique.process
             || self.own.cluster.is_none()
@@ -280,13 +288,13 @@ impl Asker {
         state.evidence.held_by(report.holder);
         state.evidence.removed(report.is_removed);
         let Some(other) = Id::from_wire(&report.other) else { return false };
-        let word = match report.claim() {
-            Claim::Unsettled => Word::Unsettled(other),
-            Claim::Stays => Word::Stays(other),
-            Claim::Ends => Word::Ends(other),
+        let verdict = match report.claim() {
+            Claim::Unsettled => Verdict::Unsettled(other),
+            Claim::Stays => Verdict::Stays(other),
+            Claim::Ends => Verdict::Ends(other),
         };
-        state.unsettled |= matches!(word, Word::Unsettled(_));
-        state.evidence.told(word);
-        matches!(word, Word::Stays(_))
+        state.unsettled |= matches!(verdict, Verdict::Unsettled(_));
+        state.evidence.told(verdict);
+        matches!(verdict, Verdict::Stays(_))
     }
 }

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_kind_is_counted_and_told_once() {
+    fn each_kind_is_counted_and_logged_once() {
         let evictions = Evictions::default();
         evictions.note(Evicted::NeverUsed);
         evictions.note(Evicted::Idle);

@@ -136,11 +136,11 @@ mod tests {
     const NEW: &str = "a-new-token-of-this-cluster";
 
     #[test]
-    fn a_token_a_line() {
+    fn a_token_file_has_one_token_per_line() {
         let text = format!("# made in May\n\n  {NEW}\n{OLD}\n\n# the end");
         let tokens: PeerTokens = text.parse().expect("two tokens");
         assert_eq!((tokens.first(), tokens.all().len()), (NEW, 2));
-        assert!(!format!("{tokens:?}").contains(NEW), "a log must not tell it");
+        assert!(!format!("{tokens:?}").contains(NEW), "a log must not reveal the token");
         for wrong in ["", "# nothing", "too-short", "with a space in its middle"] {
             let refusal = wrong.parse::<PeerTokens>().expect_err(wrong);
             assert!(refusal.contains("openssl rand"), "{refusal}");
@@ -148,14 +148,14 @@ mod tests {
     }
 
     #[test]
-    fn a_call_carries_the_first_one() {
+    fn a_call_carries_the_first_token() {
         let tokens: PeerTokens = format!("{NEW}\n{OLD}").parse().expect("two tokens");
         let credential = Credential::new(Some("for clients"), Some(&tokens)).expect("ASCII");
         let mut metadata = MetadataMap::new();
         credential.sign(&mut metadata);
         assert_eq!(metadata.get(PEER_TOKEN_KEY).expect("it is there"), NEW);
         assert_eq!(metadata.get("authorization").expect("it is there"), "Bearer for clients");
-        assert!(!format!("{credential:?}").contains(NEW), "a log must not tell it");
+        assert!(!format!("{credential:?}").contains(NEW), "a log must not reveal the token");
     }
 
     #[test]

@@ -145,7 +145,7 @@ pub fn is_forwarded<T>(request: &Request<T>) -> bool {
 /// Classifies a failed call to a peer. The error's [`kind`](ApiError::kind) says whether the peer may have executed the request.
 pub fn judge(status: &Status) -> ApiError {
     match ErrorCode::of(status) {
-        Some(code) => judge_code(status.code(), code, status.message()),
+        Some(code) => classify_code(status.code(), code, status.message()),
         None if never_sent(status) => ApiError::NoQuorum,
         None if status.code() == Code::Unimplemented => {
             ApiError::Unavailable("the leader runs another version of jamd".to_owned())
@@ -155,7 +155,7 @@ pub fn judge(status: &Status) -> ApiError {
 }
 
 /// As [`judge`], for an error that came with a stable code.
-pub fn judge_code(grpc: Code, code: ErrorCode, message: &str) -> ApiError {
+pub fn classify_code(grpc: Code, code: ErrorCode, message: &str) -> ApiError {
     match code {
         ErrorCode::NotLeader => ApiError::NotLeader,
         // The leader has lost its majority. Another one may have been elected, so this node decides for itself whether to retry.
@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_peer_that_is_down_never_got_it() {
+    async fn a_request_to_a_peer_that_is_down_counts_as_never_sent() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
         let address = listener.local_addr().expect("its address").to_string();
         drop(listener);
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_have_been_done_is_not_called_refused() {
+    fn a_request_that_may_have_run_is_not_classified_as_refused() {
         assert_eq!(judge(&ApiError::Unknown.into()), ApiError::Unknown);
         assert_eq!(judge(&Status::unavailable("connection reset")), ApiError::Unknown);
         assert_eq!(judge(&ApiError::NotLeader.into()), ApiError::NotLeader);

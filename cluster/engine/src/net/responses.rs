@@ -58,9 +58,12 @@ impl Message {
 
     /// Calls the given function whenever a piece is made. It has no effect on a message from [`Self::ready`].
     #[must_use]
-    pub fn telling(self, tell: impl Fn() + Send + 'static) -> Self {
+    pub fn telling(self, on_piece: impl Fn() + Send + 'static) -> Self {
         let Form::InPieces(InPieces { pieces, source }) = self.0 else { return self };
-        Self(Form::InPieces(InPieces { pieces: Box::new(pieces.inspect(move |_| tell())), source }))
+        Self(Form::InPieces(InPieces {
+            pieces: Box::new(pieces.inspect(move |_| on_piece())),
+            source,
+        }))
     }
 
     /// Splits an encoded message into pieces. The whole buffer stays in memory until the last piece is sent.
@@ -106,13 +109,13 @@ type Messages = Pin<Box<dyn Stream<Item = Result<Message, Status>> + Send>>;
 #[derive(Clone)]
 struct Attached(Arc<Mutex<Option<axum::body::Body>>>);
 
-/// Attaches the real response to an empty one. Its pieces are charged to the connection's budget, `line`.
+/// Attaches the real response to an empty one. Its pieces are charged to the budget of `connection`.
 pub fn attach<T>(
     empty: T,
-    line: Arc<Line>,
+    connection: Arc<Line>,
     messages: impl Stream<Item = Result<Message, Status>> + Send + 'static,
 ) -> Response<T> {
-    let sending = Sending { line, messages: Box::pin(messages), message: None };
+    let sending = Sending { connection, messages: Box::pin(messages), message: None };
     attach_pieces(
         empty,
         stream::unfold(sending, |mut sending| async {
@@ -177,7 +180,7 @@ pub async fn put_in_place(mut response: HttpResponse) -> HttpResponse {
 }
 
 struct Sending {
-    line: Arc<Line>,
+    connection: Arc<Line>,
     messages: Messages,
     /// The message that is being sent.
     message: Option<InPieces>,
@@ -191,8 +194,8 @@ impl Sending {
                 Some(message) => message,
                 None => match self.messages.next().await? {
                     Ok(Message(Form::Ready(whole))) => {
-                        let room = self.line.piece(whole.len()).await;
-                        return Some(Ok(self.line.give(whole, room)));
+                        let share = self.connection.piece(whole.len()).await;
+                        return Some(Ok(self.connection.give(whole, share)));
                     }
                     Ok(Message(Form::InPieces(message))) => self.message.insert(message),
                     Err(status) => return Some(Err(status)),
@@ -202,9 +205,9 @@ impl Sending {
                 self.message = None;
                 continue;
             }
-            let room = self.line.piece(PIECE_BYTES).await;
+            let share = self.connection.piece(PIECE_BYTES).await;
             match message.pieces.next() {
-                Some(piece) => return Some(Ok(self.line.give(piece, room))),
+                Some(piece) => return Some(Ok(self.connection.give(piece, share))),
                 None => self.message = None,
             }
         }
@@ -234,8 +237,11 @@ mod tests {
         ListRoomsReply { rooms: (0..rooms).map(room).collect(), stale_ms: None }
     }
 
-    async fn body_of(line: &Arc<Line>, messages: Vec<Result<Message, Status>>) -> axum::body::Body {
-        let attached = attach((), line.clone(), stream::iter(messages));
+    async fn body_of(
+        connection: &Arc<Line>,
+        messages: Vec<Result<Message, Status>>,
+    ) -> axum::body::Body {
+        let attached = attach((), connection.clone(), stream::iter(messages));
         let mut response = HttpResponse::default();
         *response.extensions_mut() = attached.extensions().clone();
         put_in_place(response).await.into_body()
@@ -243,25 +249,25 @@ mod tests {
 
     #[tokio::test]
     async fn pieces_are_the_same_on_the_wire() {
-        let line = Lines::default().of(None);
+        let connection = Lines::default().of(None);
         let small = list(1);
         let large = list(20_000);
-        let source = line.source(1).await;
+        let source = connection.source(1).await;
         let encoded = prost::Message::encode_to_vec(&large).into();
         let messages =
             vec![Ok(Message::ready(framed(&small))), Ok(Message::encoded(encoded, source))];
-        let collected = body_of(&line, messages).await.collect().await.expect("a body");
+        let collected = body_of(&connection, messages).await.collect().await.expect("a body");
         assert_eq!(collected.trailers().expect("trailers")["grpc-status"], "0");
         let wanted = [framed(&small), framed(&large)].concat();
         assert!(collected.to_bytes() == wanted);
     }
 
     #[tokio::test]
-    async fn an_error_comes_behind_what_was_said_before() {
-        let line = Lines::default().of(None);
+    async fn an_error_follows_the_earlier_messages() {
+        let connection = Lines::default().of(None);
         let ended = Status::from(crate::error::api_error::ApiError::SlowWatcher);
         let messages = vec![Ok(Message::ready(framed(&list(1)))), Err(ended)];
-        let collected = body_of(&line, messages).await.collect().await.expect("a body");
+        let collected = body_of(&connection, messages).await.collect().await.expect("a body");
         let trailers = collected.trailers().expect("trailers");
         assert_eq!(
             (&trailers["grpc-status"], &trailers["jam-error"]),
@@ -270,9 +276,9 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn no_piece_is_made_before_there_is_room_for_it() {
-        let line = Lines::default().of(None);
-        let source = line.source(1).await;
+    async fn no_piece_is_made_before_there_is_budget_for_it() {
+        let connection = Lines::default().of(None);
+        let source = connection.source(1).await;
         let made = Arc::new(Mutex::new(0));
         let pieces = 1000;
         let counted = made.clone();
@@ -281,15 +287,15 @@ mod tests {
             Bytes::from(vec![1; PIECE_BYTES])
         };
         let message = Message::in_pieces(pieces * PIECE_BYTES, (0..pieces).map(make), source);
-        let mut body = body_of(&line, vec![Ok(message)]).await;
+        let mut body = body_of(&connection, vec![Ok(message)]).await;
         // Keep all frames, like a connection whose client reads nothing.
-        let mut untaken = Vec::new();
+        let mut unsent = Vec::new();
         while let Some(frame) = unconstrained(body.frame()).now_or_never() {
-            untaken.push(frame.expect("goes on").expect("no error"));
+            unsent.push(frame.expect("goes on").expect("no error"));
         }
         let stopped_at = *made.lock().expect("no panic");
         assert!(stopped_at < 65, "{stopped_at} pieces of 16 KiB were made");
-        untaken.clear();
+        unsent.clear();
         assert!(unconstrained(body.frame()).now_or_never().is_some(), "there is room again");
     }
 }

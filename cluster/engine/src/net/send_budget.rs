@@ -20,46 +20,46 @@ use crate::net::prefix::Prefix;
 use crate::task::abort;
 
 /// The limit on one connection's unsent pieces. It fits several of the largest, so that a fast reader never waits.
-const LINE_PIECES_BYTES: usize = 1 << 20;
+const CONNECTION_PIECES_BYTES: usize = 1 << 20;
 /// The limit on the unsent pieces of all connections.
 const PIECES_BYTES: usize = 64 << 20;
 /// The limit on the sources of one connection's responses.
-const LINE_SOURCES_BYTES: usize = 8 << 20;
+const CONNECTION_SOURCES_BYTES: usize = 8 << 20;
 /// The limit on the sources of all connections.
 const SOURCES_BYTES: usize = 128 << 20;
 /// One address may use each node-wide budget divided by this. That leaves room for others, however many connections it opens.
-const OF_ONE_ADDRESS: usize = 2;
+const ADDRESS_SHARE_DIVISOR: usize = 2;
 /// The granularity of the accounting: the bytes per semaphore permit.
-const UNIT: usize = 256;
+const PERMIT_BYTES: usize = 256;
 
 /// A connection that leaves a piece unsent for this long is closed.
 const STUCK_TIMEOUT: Duration = Duration::from_secs(30);
 /// The shorter timeout that applies while others wait for the budget that the connection holds.
-const STUCK_IN_NEED_TIMEOUT: Duration = Duration::from_secs(2);
+const STUCK_CONTENDED_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The send budgets of all connections of a node.
 #[derive(Debug)]
 pub struct Lines {
-    open: Mutex<Open>,
+    open: Mutex<Registry>,
     all: Budget,
 }
 
 #[derive(Debug, Default)]
-struct Open {
-    lines: BTreeMap<SocketAddr, Weak<Line>>,
+struct Registry {
+    connections: BTreeMap<SocketAddr, Weak<Line>>,
     /// The budget that the connections of one address share.
     shared: BTreeMap<Prefix, Weak<Budget>>,
     /// The number of entries at which closed connections are next removed.
     sweep_at: usize,
 }
 
-impl Open {
+impl Registry {
     /// Removes closed connections. It runs rarely enough that the amortized cost of a new connection is constant.
     fn sweep(&mut self) {
-        if self.lines.len() >= self.sweep_at {
-            self.lines.retain(|_, line| line.strong_count() > 0);
+        if self.connections.len() >= self.sweep_at {
+            self.connections.retain(|_, connection| connection.strong_count() > 0);
             self.shared.retain(|_, shared| shared.strong_count() > 0);
-            self.sweep_at = 2 * self.lines.len();
+            self.sweep_at = 2 * self.connections.len();
         }
     }
 }
@@ -72,19 +72,19 @@ pub struct Line {
     shared: Arc<Budget>,
     all: Budget,
     /// The pieces that have not been sent yet, oldest first.
-    given: Mutex<VecDeque<Given>>,
+    unsent: Mutex<VecDeque<UnsentPiece>>,
     next: AtomicU64,
     close: Arc<Notify>,
 }
 
 #[derive(Debug)]
-struct Given {
+struct UnsentPiece {
     number: u64,
     since: Instant,
     /// Whether the client may leave the piece unread indefinitely, as long as no other connection needs the budget.
-    may_rest: bool,
+    may_stall: bool,
     /// Aborts the response that the piece belongs to.
-    answer: Option<AbortHandle>,
+    response: Option<AbortHandle>,
 }
 
 #[derive(Clone, Debug)]
@@ -113,25 +113,25 @@ impl Lines {
         open.sweep();
         let shared = open.shared.get(&prefix).and_then(Weak::upgrade).unwrap_or_else(|| {
             let [pieces, sources] =
-                [PIECES_BYTES, SOURCES_BYTES].map(|bytes| bytes / OF_ONE_ADDRESS);
+                [PIECES_BYTES, SOURCES_BYTES].map(|bytes| bytes / ADDRESS_SHARE_DIVISOR);
             Arc::new(Budget::new(pieces, sources))
         });
         open.shared.insert(prefix, Arc::downgrade(&shared));
-        let line = Arc::new(Line {
-            own: Budget::new(LINE_PIECES_BYTES, LINE_SOURCES_BYTES),
+        let connection = Arc::new(Line {
+            own: Budget::new(CONNECTION_PIECES_BYTES, CONNECTION_SOURCES_BYTES),
             shared,
             all: self.all.clone(),
-            given: Mutex::default(),
+            unsent: Mutex::default(),
             next: AtomicU64::new(0),
             close: Arc::default(),
         });
-        open.lines.insert(peer, Arc::downgrade(&line));
-        line
+        open.connections.insert(peer, Arc::downgrade(&connection));
+        connection
     }
 
     /// Returns the budget of the connection from `peer`, or a new one if that connection is not registered.
     pub fn of(&self, peer: Option<SocketAddr>) -> Arc<Line> {
-        let known = peer.and_then(|peer| lock(&self.open).lines.get(&peer)?.upgrade());
+        let known = peer.and_then(|peer| lock(&self.open).connections.get(&peer)?.upgrade());
         known.unwrap_or_else(|| self.open(peer.unwrap_or_else(|| ([0, 0, 0, 0], 0).into())))
     }
 
@@ -141,21 +141,22 @@ impl Lines {
     /// A connection that still holds a piece of an aborted response reads nothing at all, and is closed. Returns the number of
     /// connections affected.
     pub fn end_stuck(&self, now: Instant) -> u64 {
-        let lines: Vec<_> = lock(&self.open).lines.values().filter_map(Weak::upgrade).collect();
-        lines.iter().filter(|line| line.end_stuck(now)).count() as u64
+        let connections: Vec<_> =
+            lock(&self.open).connections.values().filter_map(Weak::upgrade).collect();
+        connections.iter().filter(|connection| connection.end_stuck(now)).count() as u64
     }
 }
 
 impl Budget {
     fn new(pieces: usize, sources: usize) -> Self {
-        let semaphore = |bytes: usize| Arc::new(Semaphore::new(bytes / UNIT));
+        let semaphore = |bytes: usize| Arc::new(Semaphore::new(bytes / PERMIT_BYTES));
         Self { pieces: semaphore(pieces), sources: semaphore(sources) }
     }
 
     /// Whether less is left than a large response needs.
     fn is_used_up(&self) -> bool {
-        self.pieces.available_permits() < LINE_PIECES_BYTES / UNIT
-            || self.sources.available_permits() < LINE_SOURCES_BYTES / UNIT
+        self.pieces.available_permits() < CONNECTION_PIECES_BYTES / PERMIT_BYTES
+            || self.sources.available_permits() < CONNECTION_SOURCES_BYTES / PERMIT_BYTES
     }
 }
 
@@ -167,22 +168,23 @@ impl Line {
 
     /// Waits for budget for the source of a response. The amount is capped at the limit of one connection.
     pub async fn source(&self, bytes: usize) -> Share {
-        take(self.budgets().map(|budget| &budget.sources), bytes.min(LINE_SOURCES_BYTES)).await
+        take(self.budgets().map(|budget| &budget.sources), bytes.min(CONNECTION_SOURCES_BYTES))
+            .await
     }
 
     /// Waits for budget for a piece.
     pub async fn piece(&self, bytes: usize) -> Share {
-        take(self.budgets().map(|budget| &budget.pieces), bytes.min(LINE_PIECES_BYTES)).await
+        take(self.budgets().map(|budget| &budget.pieces), bytes.min(CONNECTION_PIECES_BYTES)).await
     }
 
     /// Hands a piece to the connection. The returned bytes hold `share` until the connection drops them.
     pub fn give(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
-        self.note(bytes, share, false)
+        self.track(bytes, share, false)
     }
 
     /// Like [`Self::give`], but for audio, which a client may leave unread for long. A paused player does so.
     pub fn give_sound(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
-        self.note(bytes, share, true)
+        self.track(bytes, share, true)
     }
 
     /// Wraps a stream of audio chunks of at most `most` bytes each. A chunk is read only once there is budget for it.
@@ -191,40 +193,48 @@ impl Line {
         most: usize,
         chunks: impl Stream<Item = Result<Bytes, E>> + Send + 'static,
     ) -> impl Stream<Item = Result<Bytes, E>> + Send + 'static {
-        stream::unfold((self, Box::pin(chunks)), move |(line, mut chunks)| async move {
-            let room = line.piece(most).await;
+        stream::unfold((self, Box::pin(chunks)), move |(connection, mut chunks)| async move {
+            let share = connection.piece(most).await;
             let chunk = chunks.next().await?;
-            Some((chunk.map(|chunk| line.give_sound(chunk, room)), (line, chunks)))
+            Some((chunk.map(|chunk| connection.give_sound(chunk, share)), (connection, chunks)))
         })
     }
 
     /// Waits for budget for audio that is already in memory, and returns it as one chunk.
     pub async fn whole_sound(self: &Arc<Self>, bytes: Bytes) -> Bytes {
-        let room = self.piece(bytes.len()).await;
-        self.give_sound(bytes, room)
+        let share = self.piece(bytes.len()).await;
+        self.give_sound(bytes, share)
     }
 
-    fn note(self: &Arc<Self>, bytes: Bytes, share: Share, may_rest: bool) -> Bytes {
+    fn track(self: &Arc<Self>, bytes: Bytes, share: Share, may_stall: bool) -> Bytes {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
-        let answer = abort::of_this_task();
-        lock(&self.given).push_back(Given { number, since: Instant::now(), may_rest, answer });
-        Bytes::from_owner(Piece { bytes, number, line: self.clone(), _share: share })
+        let response = abort::of_this_task();
+        lock(&self.unsent).push_back(UnsentPiece {
+            number,
+            since: Instant::now(),
+            may_stall,
+            response,
+        });
+        Bytes::from_owner(Piece { bytes, number, connection: self.clone(), _share: share })
     }
 
     /// Aborts this connection's stuck responses, and returns whether there were any.
     fn end_stuck(&self, now: Instant) -> bool {
-        let in_need = self.all.is_used_up() || self.shared.is_used_up();
-        let patience = if in_need { STUCK_IN_NEED_TIMEOUT } else { STUCK_TIMEOUT };
-        let is_stuck = |one: &&Given| (in_need || !one.may_rest) && now >= one.since + patience;
-        let given = lock(&self.given);
-        let answers: Vec<_> = given.iter().filter(is_stuck).map(|one| &one.answer).collect();
+        let is_contended = self.all.is_used_up() || self.shared.is_used_up();
+        let timeout = if is_contended { STUCK_CONTENDED_TIMEOUT } else { STUCK_TIMEOUT };
+        let is_stuck = |piece: &&UnsentPiece| {
+            (is_contended || !piece.may_stall) && now >= piece.since + timeout
+        };
+        let unsent = lock(&self.unsent);
+        let responses: Vec<_> =
+            unsent.iter().filter(is_stuck).map(|piece| &piece.response).collect();
         let has_ended =
-            |answer: &&Option<AbortHandle>| answer.as_ref().is_none_or(AbortHandle::is_aborted);
-        if answers.iter().any(has_ended) {
+            |response: &&Option<AbortHandle>| response.as_ref().is_none_or(AbortHandle::is_aborted);
+        if responses.iter().any(has_ended) {
             self.close.notify_one();
         }
-        answers.iter().copied().flatten().for_each(AbortHandle::abort);
-        !answers.is_empty()
+        responses.iter().copied().flatten().for_each(AbortHandle::abort);
+        !responses.is_empty()
     }
 
     /// Returns the budgets in the order of acquisition. A connection that waits for its own budget so holds none of the shared
@@ -235,7 +245,7 @@ impl Line {
 }
 
 async fn take([own, shared, all]: [&Arc<Semaphore>; 3], bytes: usize) -> Share {
-    let units = u32::try_from(bytes.div_ceil(UNIT).max(1)).unwrap_or(u32::MAX);
+    let units = u32::try_from(bytes.div_ceil(PERMIT_BYTES).max(1)).unwrap_or(u32::MAX);
     let take = async |semaphore: &Arc<Semaphore>| {
         semaphore.clone().acquire_many_owned(units).await.expect("nobody closes the semaphore")
     };
@@ -246,7 +256,7 @@ async fn take([own, shared, all]: [&Arc<Semaphore>; 3], bytes: usize) -> Share {
 struct Piece {
     bytes: Bytes,
     number: u64,
-    line: Arc<Line>,
+    connection: Arc<Line>,
     _share: Share,
 }
 
@@ -258,9 +268,9 @@ impl AsRef<[u8]> for Piece {
 
 impl Drop for Piece {
     fn drop(&mut self) {
-        let mut given = lock(&self.line.given);
-        if let Ok(at) = given.binary_search_by_key(&self.number, |one| one.number) {
-            given.remove(at);
+        let mut unsent = lock(&self.connection.unsent);
+        if let Ok(at) = unsent.binary_search_by_key(&self.number, |piece| piece.number) {
+            unsent.remove(at);
         }
     }
 }

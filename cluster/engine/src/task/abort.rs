@@ -8,17 +8,17 @@ use futures_util::future::{AbortHandle, abortable};
 
 tokio::task_local! {
     /// Aborts the running task.
-    static END: AbortHandle;
+    static ABORT_HANDLE: AbortHandle;
 }
 
 /// Makes `work` abortable. This is not an `async fn`, which would store a second copy of `work` for each of many requests.
 pub fn endable<F: Future<Output = ()>>(work: F) -> impl Future<Output = ()> + use<F> {
-    let (work, end) = abortable(work);
+    let (work, handle) = abortable(work);
     // An error only means that the task was aborted.
-    END.scope(end, work).map(drop)
+    ABORT_HANDLE.scope(handle, work).map(drop)
 }
 
 /// Returns the handle that aborts the running task, if the task is abortable.
 pub fn of_this_task() -> Option<AbortHandle> {
-    END.try_with(Clone::clone).ok()
+    ABORT_HANDLE.try_with(Clone::clone).ok()
 }

@@ -25,7 +25,7 @@ pub struct Limits {
     /// The most items in a batch.
     pub items: usize,
     /// The most items of one origin in 16 ms, while other origins are active.
-    pub each: usize,
+    pub items_per_origin: usize,
     /// The most bytes in a batch. A larger item forms a batch of its own.
     pub bytes: usize,
 }
@@ -42,7 +42,7 @@ pub trait BatchSink: Send {
     fn size(item: &Self::Item) -> usize;
 
     /// Submits a batch. Batches are submitted in order. The inner future completes when the batch is done.
-    fn hand_over(
+    fn submit(
         &mut self,
         batch: Vec<Self::Item>,
     ) -> impl Future<Output = BoxFuture<'static, ()>> + Send;
@@ -54,20 +54,20 @@ pub async fn run_batches<C: BatchSink>(
     mut queue: UnboundedReceiver<(Sender, C::Item)>,
 ) {
     let limits = C::LIMITS;
-    let mut waiting = FairQueue::new(limits.each);
-    let mut under_way = FuturesUnordered::new();
+    let mut waiting = FairQueue::new(limits.items_per_origin);
+    let mut in_flight = FuturesUnordered::new();
     let mut latest_items = 0;
     let mut is_open = true;
     loop {
         let now = Instant::now();
-        let has_place = under_way.len() < limits.in_flight;
+        let has_slot = in_flight.len() < limits.in_flight;
         // Drain the whole channel, because the last item to arrive may be the first to have its turn.
-        while has_place && let Ok((sender, item)) = queue.try_recv() {
+        while has_slot && let Ok((sender, item)) = queue.try_recv() {
             waiting.push(sender, item, now);
         }
-        let may_go = under_way.is_empty() || (has_place && waiting.count() >= latest_items);
-        let rest = if may_go { waiting.wait(now) } else { None };
-        if rest == Some(Duration::ZERO) {
+        let may_submit = in_flight.is_empty() || (has_slot && waiting.count() >= latest_items);
+        let delay = if may_submit { waiting.wait(now) } else { None };
+        if delay == Some(Duration::ZERO) {
             let mut items = 0;
             let mut bytes = 0;
             let fits = |item: &C::Item| {
@@ -77,14 +77,14 @@ pub async fn run_batches<C: BatchSink>(
             };
             let batch = waiting.take(fits, now);
             latest_items = batch.len();
-            let handed_over = sink.hand_over(batch).await;
-            under_way.push(handed_over);
+            let submitted = sink.submit(batch).await;
+            in_flight.push(submitted);
             continue;
         }
         tokio::select! {
-            Some(()) = under_way.next() => {}
-            () = sleep(rest.unwrap_or_default()), if rest.is_some() => {}
-            came = queue.recv(), if has_place && is_open => match came {
+            Some(()) = in_flight.next() => {}
+            () = sleep(delay.unwrap_or_default()), if delay.is_some() => {}
+            received = queue.recv(), if has_slot && is_open => match received {
                 Some((sender, item)) => waiting.push(sender, item, Instant::now()),
                 None => is_open = false,
             },
@@ -119,13 +119,14 @@ mod tests {
 
     impl<const IN_FLIGHT: usize> BatchSink for Recorder<IN_FLIGHT> {
         type Item = u32;
-        const LIMITS: Limits = Limits { in_flight: IN_FLIGHT, items: 100, each: 3, bytes: 50 };
+        const LIMITS: Limits =
+            Limits { in_flight: IN_FLIGHT, items: 100, items_per_origin: 3, bytes: 50 };
 
         fn size(_: &u32) -> usize {
             10
         }
 
-        async fn hand_over(&mut self, batch: Vec<u32>) -> BoxFuture<'static, ()> {
+        async fn submit(&mut self, batch: Vec<u32>) -> BoxFuture<'static, ()> {
             let (end, ended) = oneshot::channel::<()>();
             self.0.lock().unwrap_or_else(PoisonError::into_inner).push((batch, Some(end)));
             Box::pin(async move { drop(ended.await) })
@@ -159,7 +160,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_comes_meanwhile_goes_together() {
+    async fn items_that_arrive_during_a_batch_share_the_next_one() {
         let (sender, queue) = mpsc::unbounded_channel();
         let started = Started::default();
         let task = tokio::spawn(run_batches(Recorder::<1>(started.clone()), queue));

@@ -21,11 +21,11 @@ impl Bucket {
 
     /// Takes `count` tokens if they are available, and returns whether they were.
     pub fn take(&mut self, count: u32, now: Instant) -> bool {
-        let is_there = self.wait(count, now).is_zero();
-        if is_there {
+        let is_available = self.wait(count, now).is_zero();
+        if is_available {
             self.reserve(count, now);
         }
-        is_there
+        is_available
     }
 
     /// Takes `count` tokens even if that overdraws the bucket. Returns how long it takes until they are available.
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_reserves_waits_for_those_before() {
+    async fn a_reservation_waits_for_earlier_ones() {
         let now = Instant::now();
         let mut bucket = Bucket::new(1, EVERY, now);
         let waits: Vec<Duration> = (0..3).map(|_| bucket.reserve(1, now)).collect();

@@ -14,9 +14,9 @@ use jam_proto::wire::log::v1::log_entry::Op;
 use tokio::time::Instant;
 
 /// A client that was active this recently is expected to send again at any moment.
-const PRESENT: Duration = Duration::from_secs(1);
+const ACTIVE_FOR: Duration = Duration::from_secs(1);
 /// The window in which an origin's quota applies, while other origins are active.
-const SPAN: Duration = Duration::from_millis(16);
+const QUOTA_WINDOW: Duration = Duration::from_millis(16);
 
 /// The sender of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,11 +54,11 @@ impl Sender {
     }
 
     /// Returns the flow that this sender belongs to. Each flow gets one turn per round.
-    pub fn line(self) -> Line {
+    pub fn flow(self) -> Flow {
         match self {
-            Self::Nodes => Line::Nodes,
-            Self::Client(origin, _) => Line::Origin(origin),
-            Self::Unknown(session) => Line::Session(session),
+            Self::Nodes => Flow::Nodes,
+            Self::Client(origin, _) => Flow::Origin(origin),
+            Self::Unknown(session) => Flow::Session(session),
         }
     }
 
@@ -72,7 +72,7 @@ impl Sender {
 
 /// A group of senders that share one turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Line {
+pub enum Flow {
     /// The nodes.
     Nodes,
     /// All clients from one origin.
@@ -84,28 +84,28 @@ pub enum Line {
 /// The waiting items. Those of one session are taken in FIFO order.
 #[derive(Debug)]
 pub struct FairQueue<T> {
-    /// The number of items that one origin may take in each [`SPAN`], while other origins are active.
-    each: usize,
-    lines: BTreeMap<Line, Rotation<Option<SessionId>, T>>,
-    turns: VecDeque<Line>,
-    company: Company<Line>,
+    /// The number of items that one origin may take in each [`QUOTA_WINDOW`], while other origins are active.
+    quota: usize,
+    flows: BTreeMap<Flow, RoundRobin<Option<SessionId>, T>>,
+    turns: VecDeque<Flow>,
+    recent: Company<Flow>,
     /// The usage of the flows whose window is still open.
-    had: BTreeMap<Line, Had>,
+    usage: BTreeMap<Flow, Usage>,
     count: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Had {
+struct Usage {
     since: Instant,
     count: usize,
 }
 
 impl<T> FairQueue<T> {
-    /// Creates an empty queue. While other origins are active, at most `each` items of one origin are taken in 16 ms.
-    pub fn new(each: usize) -> Self {
-        let lines = BTreeMap::new();
+    /// Creates an empty queue. While other origins are active, at most `quota` items of one origin are taken in 16 ms.
+    pub fn new(quota: usize) -> Self {
+        let flows = BTreeMap::new();
         let turns = VecDeque::new();
-        Self { each, lines, turns, company: Company::default(), had: BTreeMap::new(), count: 0 }
+        Self { quota, flows, turns, recent: Company::default(), usage: BTreeMap::new(), count: 0 }
     }
 
     /// Returns the number of waiting items.
@@ -115,13 +115,13 @@ impl<T> FairQueue<T> {
 
     /// Enqueues an item.
     pub fn push(&mut self, sender: Sender, item: T, now: Instant) {
-        let line = sender.line();
-        if line != Line::Nodes {
-            self.company.note(line, now);
+        let flow = sender.flow();
+        if flow != Flow::Nodes {
+            self.recent.note(flow, now);
         }
-        let waiting = self.lines.entry(line).or_insert_with(|| {
-            self.turns.push_back(line);
-            Rotation::default()
+        let waiting = self.flows.entry(flow).or_insert_with(|| {
+            self.turns.push_back(flow);
+            RoundRobin::default()
         });
         waiting.push(sender.session(), item);
         self.count += 1;
@@ -129,18 +129,18 @@ impl<T> FairQueue<T> {
 
     /// Returns how long it takes until an item may be taken, or `None` if the queue is empty.
     pub fn wait(&self, now: Instant) -> Option<Duration> {
-        self.turns.iter().map(|line| self.rest(*line, now)).min()
+        self.turns.iter().map(|flow| self.throttle_delay(*flow, now)).min()
     }
 
     /// Returns how long a flow must wait because it has used up its quota.
-    fn rest(&self, line: Line, now: Instant) -> Duration {
-        match self.had.get(&line) {
-            Some(had)
-                if had.count >= self.each
-                    && line != Line::Nodes
-                    && self.company.has_others(&line, now) =>
+    fn throttle_delay(&self, flow: Flow, now: Instant) -> Duration {
+        match self.usage.get(&flow) {
+            Some(usage)
+                if usage.count >= self.quota
+                    && flow != Flow::Nodes
+                    && self.recent.has_others(&flow, now) =>
             {
-                (had.since + SPAN).saturating_duration_since(now)
+                (usage.since + QUOTA_WINDOW).saturating_duration_since(now)
             }
             _ => Duration::ZERO,
         }
@@ -148,29 +148,29 @@ impl<T> FairQueue<T> {
 
     /// Takes the items that are eligible now, for as long as `fits` accepts them. The first one is taken even if it does not fit.
     pub fn take(&mut self, mut fits: impl FnMut(&T) -> bool, now: Instant) -> Vec<T> {
-        self.had.retain(|_, had| now < had.since + SPAN);
+        self.usage.retain(|_, usage| now < usage.since + QUOTA_WINDOW);
         let mut taken = Vec::new();
-        let mut resting = Vec::new();
-        while let Some(line) = self.turns.pop_front() {
-            if !self.rest(line, now).is_zero() {
-                resting.push(line);
+        let mut throttled = Vec::new();
+        while let Some(flow) = self.turns.pop_front() {
+            if !self.throttle_delay(flow, now).is_zero() {
+                throttled.push(flow);
                 continue;
             }
-            let Some(waiting) = self.lines.get_mut(&line) else { continue };
+            let Some(waiting) = self.flows.get_mut(&flow) else { continue };
             let is_full = waiting.first().is_some_and(|item| !fits(item)) && !taken.is_empty();
             if is_full {
-                self.turns.push_front(line);
+                self.turns.push_front(flow);
                 break;
             }
             taken.extend(waiting.pop());
             if waiting.is_empty() {
-                self.lines.remove(&line);
+                self.flows.remove(&flow);
             } else {
-                self.turns.push_back(line);
+                self.turns.push_back(flow);
             }
-            self.had.entry(line).or_insert(Had { since: now, count: 0 }).count += 1;
+            self.usage.entry(flow).or_insert(Usage { since: now, count: 0 }).count += 1;
         }
-        self.turns.extend(resting);
+        self.turns.extend(throttled);
         self.count -= taken.len();
         taken
     }
@@ -178,18 +178,18 @@ impl<T> FairQueue<T> {
 
 /// A round-robin queue that yields one item of each key in turn.
 #[derive(Debug)]
-struct Rotation<K, T> {
+struct RoundRobin<K, T> {
     waiting: BTreeMap<K, VecDeque<T>>,
     turns: VecDeque<K>,
 }
 
-impl<K, T> Default for Rotation<K, T> {
+impl<K, T> Default for RoundRobin<K, T> {
     fn default() -> Self {
         Self { waiting: BTreeMap::new(), turns: VecDeque::new() }
     }
 }
 
-impl<K: Copy + Ord, T> Rotation<K, T> {
+impl<K: Copy + Ord, T> RoundRobin<K, T> {
     fn is_empty(&self) -> bool {
         self.turns.is_empty()
     }
@@ -234,18 +234,18 @@ impl<K> Default for Company<K> {
 }
 
 impl<K: PartialEq> Company<K> {
-    /// Records that `who` is active.
-    pub fn note(&mut self, who: K, now: Instant) {
-        if self.last.as_ref().is_some_and(|(last, _)| *last != who) {
+    /// Records that `client` is active.
+    pub fn note(&mut self, client: K, now: Instant) {
+        if self.last.as_ref().is_some_and(|(last, _)| *last != client) {
             self.before = self.last.take();
         }
-        self.last = Some((who, now));
+        self.last = Some((client, now));
     }
 
-    /// Whether a client other than `who` was active recently.
-    pub fn has_others(&self, who: &K, now: Instant) -> bool {
+    /// Whether a client other than `client` was active recently.
+    pub fn has_others(&self, client: &K, now: Instant) -> bool {
         let mut known = self.last.iter().chain(&self.before);
-        known.any(|(other, at)| other != who && now.saturating_duration_since(*at) < PRESENT)
+        known.any(|(other, at)| other != client && now.saturating_duration_since(*at) < ACTIVE_FOR)
     }
 }
 

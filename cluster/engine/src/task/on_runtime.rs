@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_waits_for_a_runtime_that_ends_does_not_panic() {
+    async fn waiting_for_a_runtime_that_shuts_down_does_not_panic() {
         let apart = World::real().apart("ends").expect("a thread");
         let handle = apart.handle().clone();
         let begun = Arc::new(tokio::sync::Notify::new());

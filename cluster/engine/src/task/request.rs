@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_id_goes_with_what_a_task_passes_on() {
+    async fn a_call_carries_the_id_of_the_current_request() {
         let ids = RequestIds::default();
         let id = ids.next();
         assert_ne!(ids.next(), id);
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_id_is_not_taken() {
+    fn malformed_ids_are_rejected() {
         for text in ["", "-", "12-", "-12", "zz-1", "0001", "1-2-3", "1-\u{661}", "123456789-1"] {
             assert_eq!(text.parse::<RequestId>(), Err(()), "{text}");
         }

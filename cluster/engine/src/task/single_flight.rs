@@ -29,13 +29,13 @@ pub struct SingleFlight<K, T: Clone> {
 }
 
 struct Inner<K, T: Clone> {
-    latest: BTreeMap<K, Question<T>>,
+    latest: BTreeMap<K, Query<T>>,
     sweep_at: usize,
 }
 
-struct Question<T: Clone> {
+struct Query<T: Clone> {
     answer: WeakShared<Answer<T>>,
-    is_asked: Arc<AtomicBool>,
+    has_started: Arc<AtomicBool>,
 }
 
 impl<K, T: Clone> Default for SingleFlight<K, T> {
@@ -55,7 +55,7 @@ impl<K: Ord, T: Clone + Send + Sync + 'static> SingleFlight<K, T> {
     /// the same key. The query is cancelled when no caller waits for it any more.
     pub fn ask<F>(
         &self,
-        about: K,
+        key: K,
         runtime: Handle,
         ask: impl FnOnce() -> F + Send + 'static,
     ) -> Shared<BoxFuture<'static, T>>
@@ -63,32 +63,32 @@ impl<K: Ord, T: Clone + Send + Sync + 'static> SingleFlight<K, T> {
         F: Future<Output = T> + Send + 'static,
     {
         let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
-        let before = inner.latest.get(&about).and_then(|question| {
-            Some((question.answer.upgrade()?, question.is_asked.load(Ordering::Acquire)))
+        let before = inner.latest.get(&key).and_then(|query| {
+            Some((query.answer.upgrade()?, query.has_started.load(Ordering::Acquire)))
         });
         let before = match before {
             Some((next, false)) => return next,
-            Some((under_way, true)) => Some(under_way),
+            Some((in_flight, true)) => Some(in_flight),
             None => None,
         };
-        let is_asked = Arc::<AtomicBool>::default();
-        let asked = is_asked.clone();
+        let has_started = Arc::<AtomicBool>::default();
+        let started = has_started.clone();
         let answer = async move {
             if let Some(before) = before {
                 // The previous query's result is for earlier callers, so it is ignored.
                 let _ = timeout(TIMEOUT, before).await;
             }
-            asked.store(true, Ordering::Release);
+            started.store(true, Ordering::Release);
             // Run the query as a separate task, so that the waiters are woken only once.
             run(&runtime, ask()).await
         };
         let answer = answer.boxed().shared();
         if inner.latest.len() >= inner.sweep_at {
-            inner.latest.retain(|_, question| question.answer.upgrade().is_some());
+            inner.latest.retain(|_, query| query.answer.upgrade().is_some());
             inner.sweep_at = KEYS_MIN.max(2 * inner.latest.len());
         }
         if let Some(weak) = answer.downgrade() {
-            inner.latest.insert(about, Question { answer: weak, is_asked });
+            inner.latest.insert(key, Query { answer: weak, has_started });
         }
         answer
     }
@@ -107,12 +107,12 @@ mod tests {
 
     /// Runs a query whose result is the number of queries before it.
     fn ask(
-        together: &SingleFlight<u8, u32>,
+        flights: &SingleFlight<u8, u32>,
         count: &Arc<AtomicU32>,
         takes: Duration,
     ) -> Shared<Answer<u32>> {
         let count = count.clone();
-        together.ask(1, Handle::current(), move || async move {
+        flights.ask(1, Handle::current(), move || async move {
             let number = count.fetch_add(1, Ordering::Relaxed);
             sleep(takes).await;
             number
@@ -120,34 +120,34 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_comes_meanwhile_shares_the_next_answer() {
-        let together = SingleFlight::default();
+    async fn callers_that_arrive_during_a_query_share_the_next_one() {
+        let flights = SingleFlight::default();
         let count = Arc::default();
-        let first = tokio::spawn(ask(&together, &count, TAKES));
+        let first = tokio::spawn(ask(&flights, &count, TAKES));
         sleep(TAKES / 2).await;
-        let later = join_all((0..100).map(|_| ask(&together, &count, TAKES))).await;
+        let later = join_all((0..100).map(|_| ask(&flights, &count, TAKES))).await;
         assert_eq!(first.await.expect("answered"), 0);
         assert_eq!(later, vec![1; 100]);
-        assert_eq!(ask(&together, &count, TAKES).await, 2, "an old answer serves nobody");
+        assert_eq!(ask(&flights, &count, TAKES).await, 2, "an old answer serves nobody");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_question_that_hangs_holds_up_the_next_one_for_a_moment_only() {
-        let together = SingleFlight::default();
+    async fn a_hanging_query_delays_the_next_one_only_briefly() {
+        let flights = SingleFlight::default();
         let count = Arc::default();
-        let hangs = tokio::spawn(ask(&together, &count, TAKES * 1000));
+        let hangs = tokio::spawn(ask(&flights, &count, TAKES * 1000));
         sleep(TAKES).await;
         let began = Instant::now();
-        assert_eq!(ask(&together, &count, TAKES).await, 1);
+        assert_eq!(ask(&flights, &count, TAKES).await, 1);
         assert_eq!(began.elapsed(), TIMEOUT + TAKES);
         hangs.abort();
     }
 
     #[tokio::test(start_paused = true)]
-    async fn nobody_asks_for_who_has_gone() {
-        let together = SingleFlight::default();
+    async fn an_abandoned_query_never_runs() {
+        let flights = SingleFlight::default();
         let count = Arc::default();
-        drop(ask(&together, &count, TAKES));
-        assert_eq!(ask(&together, &count, TAKES).await, 0);
+        drop(ask(&flights, &count, TAKES));
+        assert_eq!(ask(&flights, &count, TAKES).await, 0);
     }
 }

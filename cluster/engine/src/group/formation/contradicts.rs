@@ -79,8 +79,8 @@ fn contradictions(
             )),
         }
     }
-    let strangers = peers.keys().filter(|place| !members.contains_key(place));
-    sentences.extend(strangers.map(|place| {
+    let non_members = peers.keys().filter(|place| !members.contains_key(place));
+    sentences.extend(non_members.map(|place| {
         format!("--peers names node {place}, which is not a member of the cluster: it is ignored")
     }));
     sentences
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_silent_peer_it_says_where_it_was_asked_and_why() {
+    fn a_silent_peer_is_described_with_its_address_and_error() {
         let peers = BTreeMap::from([(2, "b:1".to_owned()), (3, "c:1".to_owned())]);
         let answers =
             BTreeMap::from([(2, Ok(HelloReply::default())), (3, Err("timed out".to_owned()))]);
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn each_difference_is_a_sentence() {
+    fn each_difference_gives_a_warning() {
         let members = BTreeMap::from([(1, at("a:1")), (2, at("b:1")), (3, at("c:1"))]);
         let peers = |list: &[(u64, &str)]| -> BTreeMap<u64, String> {
             list.iter().map(|(place, address)| (*place, address.to_string())).collect()
@@ -111,16 +111,16 @@ mod tests {
         let same = peers(&[(1, "a:1"), (2, "b:1"), (3, "c:1")]);
         assert_eq!(contradictions(1, &at("a:1"), &same, &members), [""; 0]);
         let other = peers(&[(1, "a:9"), (2, "b:9"), (4, "d:1")]);
-        let told = contradictions(1, &at("a:9"), &other, &members);
-        let begins = [
+        let warnings = contradictions(1, &at("a:9"), &other, &members);
+        let prefixes = [
             "the cluster knows this node at a:1, but it was started at a:9",
             "--peers says that node 2 is at b:9, but the cluster knows it at b:1",
             "--peers does not name node 3",
             "--peers names node 4, which is not a member",
         ];
-        assert_eq!(told.len(), begins.len(), "{told:?}");
-        for (told, begin) in told.iter().zip(begins) {
-            assert!(told.starts_with(begin), "{told}");
+        assert_eq!(warnings.len(), prefixes.len(), "{warnings:?}");
+        for (warning, prefix) in warnings.iter().zip(prefixes) {
+            assert!(warning.starts_with(prefix), "{warning}");
         }
     }
 }

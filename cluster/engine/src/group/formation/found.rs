@@ -39,9 +39,9 @@ impl Local {
             members.insert(place, (addresses, incarnation));
         }
         // Such a build can't read a membership record with two addresses either.
-        let all_know_it = members.values().all(|(addresses, _)| addresses.is_some());
+        let all_support_two_addresses = members.values().all(|(addresses, _)| addresses.is_some());
         let members = members.into_iter().map(|(place, (addresses, incarnation))| {
-            let addresses = addresses.filter(|_| all_know_it);
+            let addresses = addresses.filter(|_| all_support_two_addresses);
             let addresses =
                 addresses.unwrap_or_else(|| Addresses::one(self.config.peers[&place].clone()));
             (place, PeerNode { addresses, place, incarnation: incarnation.0 })

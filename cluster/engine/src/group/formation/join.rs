@@ -23,9 +23,9 @@ const STANDBY_EVERY: Duration = Duration::from_secs(1);
 
 /// The leader's response to a node whose data folder is still empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Entry {
+pub(super) enum Admission {
     /// The membership now ties the Raft id to this data folder.
-    Open,
+    Granted,
     /// The Raft id is not available: another data folder has already taken it, or it has been replaced in turn.
     Refused,
     /// No leader answered.
@@ -49,7 +49,7 @@ impl Local {
     ///
     /// The folder stays empty until the leader has admitted it. A lagging peer may still name an id that another folder has
     /// taken, and a folder that recorded such an id could never vote.
-    pub(super) async fn enter(&self, cluster: Id, node: u64) -> Entry {
+    pub(super) async fn request_admission(&self, cluster: Id, node: u64) -> Admission {
         let own = Identity { cluster: Some(cluster), node: Some(node), ..self.folder.identity() };
         let request = request(&self.config, &own, None);
         let mut addresses: Vec<String> =
@@ -60,7 +60,9 @@ impl Local {
                 continue;
             }
             match ask(&self.links, &address, request.clone()).await {
-                Ok(reply) if reply.voter || !reply.waiting_for.is_empty() => return Entry::Open,
+                Ok(reply) if reply.voter || !reply.waiting_for.is_empty() => {
+                    return Admission::Granted;
+                }
                 Ok(reply) if reply.leader_address.is_empty() => {}
                 Ok(reply) => addresses.push(reply.leader_address),
                 Err(status) if status.code() == Code::FailedPrecondition => {
@@ -69,7 +71,7 @@ impl Local {
                         reason = status.message(),
                         "the leader refuses to admit this node"
                     );
-                    return Entry::Refused;
+                    return Admission::Refused;
                 }
                 Err(status) => {
                     tracing::info!(
@@ -80,7 +82,7 @@ impl Local {
                 }
             }
         }
-        Entry::Unknown
+        Admission::Unknown
     }
 }
 
@@ -96,7 +98,7 @@ pub(super) async fn join(
     keeps_voters_odd: bool,
 ) -> Option<String> {
     let mut addresses: Vec<String> = Vec::new();
-    let mut told = String::new();
+    let mut last_logged = String::new();
     let failures = LogLimit::default();
     let mut warn_at = Some(tokio::time::Instant::now() + UNREACHED_AFTER);
     loop {
@@ -110,7 +112,7 @@ pub(super) async fn join(
             }
             // This node may lose its vote when another machine leaves.
             group.status_changes().wait_for(|_| !votes(&group.status())).await.ok()?;
-            told.clear();
+            last_logged.clear();
         }
         if group.is_edge() && group.is_member() {
             tracing::info!(node = own.place, "joined: this node is an edge");
@@ -146,9 +148,9 @@ pub(super) async fn join(
                             config.addresses.peers
                         );
                     }
-                    if reply.waiting_for != told {
-                        told = reply.waiting_for;
-                        tracing::info!(node = own.place, waiting_for = told, "joining");
+                    if reply.waiting_for != last_logged {
+                        last_logged = reply.waiting_for;
+                        tracing::info!(node = own.place, waiting_for = last_logged, "joining");
                     }
                     addresses.push(address);
                 } else if !reply.leader_address.is_empty() {

@@ -31,26 +31,28 @@ pub(super) fn follow(local: &Local, own: &Identity, raft: &Arc<PacedHandle>) {
     let own = own.clone();
     let links = local.links.clone();
     let advertised = local.advertised.subscribe();
-    let greets = local.is_managed;
+    let announces = local.is_managed;
     raft.whereabouts.lock().own = Some(config.addresses.peers.clone());
-    let seeker = Seeker { config: config.clone(), own: own.clone(), links: links.clone(), greets };
+    let seeker =
+        Seeker { config: config.clone(), own: own.clone(), links: links.clone(), announces };
     tokio::spawn(seeker.run(Arc::downgrade(raft)));
     tokio::spawn(
-        Teller { config, own, links, is_managed: greets }.run(Arc::downgrade(raft), advertised),
+        AddressReporter { config, own, links, is_managed: announces }
+            .run(Arc::downgrade(raft), advertised),
     );
 }
 
 /// Reports this node's addresses to the leader.
-struct Teller {
+struct AddressReporter {
     config: GroupConfig,
     own: Identity,
     links: RaftChannels,
     is_managed: bool,
 }
 
-impl Teller {
+impl AddressReporter {
     async fn run(mut self, raft: Weak<PacedHandle>, advertised: watch::Receiver<Addresses>) {
-        let mut last = String::new();
+        let mut last_logged = String::new();
         let began = Instant::now();
         while let Some(handle) = raft.upgrade() {
             self.config.addresses = advertised.borrow().clone();
@@ -61,15 +63,15 @@ impl Teller {
                 && handle.latest_members().is_empty();
             let has_moved = |known: PeerNode| known.addresses != self.config.addresses;
             if handle.node(node).map_or(is_unreached, has_moved)
-                && let Err(why) = self.tell(&handle).await
-                && why != last
+                && let Err(why) = self.report(&handle).await
+                && why != last_logged
             {
                 tracing::info!(
                     addresses = ?self.config.addresses,
                     why,
                     "the other nodes do not know yet where this one is"
                 );
-                last = why;
+                last_logged = why;
             }
             let interval = POLL_INTERVAL * if handle.heard.is_alone() { 2 } else { 1 };
             drop(handle);
@@ -78,7 +80,7 @@ impl Teller {
     }
 
     /// Tries this node and then the others, until the leader has answered. The error says why the change is not committed yet.
-    async fn tell(&self, handle: &Arc<PacedHandle>) -> Result<(), String> {
+    async fn report(&self, handle: &Arc<PacedHandle>) -> Result<(), String> {
         let mut why = "no leader is reachable".to_owned();
         let mut answer = handle.readdress(&self.request()).await;
         let own = &self.config.addresses.peers;

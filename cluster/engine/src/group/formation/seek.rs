@@ -35,47 +35,47 @@ pub(super) struct Seeker {
     pub(super) own: Identity,
     pub(super) links: RaftChannels,
     /// Whether this node announces its address to the others while it hears no leader.
-    pub(super) greets: bool,
+    pub(super) announces: bool,
 }
 
 impl Seeker {
     pub(super) async fn run(self, raft: Weak<PacedHandle>) {
         while let Some(handle) = raft.upgrade() {
-            let sightings = self.sightings(&handle);
-            let greeted = self.to_greet(&handle);
-            let own = handle.whereabouts.lock().own.clone().filter(|_| self.greets);
+            let candidates = self.candidates(&handle);
+            let announce_to = self.announcement_targets(&handle);
+            let own = handle.whereabouts.lock().own.clone().filter(|_| self.announces);
             let own = own.unwrap_or_default();
             let interval = POLL_INTERVAL * if handle.heard.is_alone() { 2 } else { 1 };
             drop(handle);
             tokio::join!(
-                join_all(sightings.iter().map(|it| self.seek(it, &own))),
-                join_all(greeted.iter().map(|address| self.hello(address, &own))),
+                join_all(candidates.iter().map(|it| self.seek(it, &own))),
+                join_all(announce_to.iter().map(|address| self.hello(address, &own))),
             );
             poll::pause(interval).await;
         }
     }
 
-    fn sightings(&self, handle: &PacedHandle) -> Vec<Sighting> {
+    fn candidates(&self, handle: &PacedHandle) -> Vec<AddressCandidate> {
         let claims = std::mem::take(&mut handle.whereabouts.lock().claims);
         let lacks_majority = handle.lacks_majority();
-        let sightings = handle.latest_members().into_iter().filter_map(|(id, member)| {
+        let candidates = handle.latest_members().into_iter().filter_map(|(id, member)| {
             let flag = self.config.peers.get(&member.place).filter(|_| lacks_majority);
-            let told = claims.get(&member.place).or(flag)?.clone();
-            let called = handle.peer_address(id, &member.addresses.peers);
-            (self.own.node != Some(id) && told != called).then_some(Sighting {
+            let candidate = claims.get(&member.place).or(flag)?.clone();
+            let current = handle.peer_address(id, &member.addresses.peers);
+            (self.own.node != Some(id) && candidate != current).then_some(AddressCandidate {
                 id,
                 member,
-                called,
-                told,
+                current,
+                candidate,
             })
         });
-        sightings.collect()
+        candidates.collect()
     }
 
-    fn to_greet(&self, handle: &PacedHandle) -> BTreeSet<String> {
+    fn announcement_targets(&self, handle: &PacedHandle) -> BTreeSet<String> {
         let contact =
             contact::judge(handle.heard.silent_for(Instant::now()), handle.election_max());
-        if !self.greets || contact.is_live() {
+        if !self.announces || contact.is_live() {
             return BTreeSet::new();
         }
         let hints = handle.whereabouts.lock().hints.clone();
@@ -85,20 +85,24 @@ impl Seeker {
     }
 
     /// Redirects calls to a member's candidate address, if it answers there and not at its current address.
-    async fn seek(&self, Sighting { id, member, called, told }: &Sighting, own: &str) {
+    async fn seek(
+        &self,
+        AddressCandidate { id, member, current, candidate }: &AddressCandidate,
+        own: &str,
+    ) {
         let is_member = |it: Option<HelloReply>| {
             it.is_some_and(|it| it.incarnation[..] == member.incarnation[..])
         };
         let known = &member.addresses.peers;
-        if !is_member(self.hello(called, "").await)
-            && is_member(self.hello(told, own).await)
-            && self.links.call_instead(*id, known, told)
+        if !is_member(self.hello(current, "").await)
+            && is_member(self.hello(candidate, own).await)
+            && self.links.call_instead(*id, known, candidate)
         {
-            let found = if self.greets { "a new address" } else { "its address in --peers" };
+            let found = if self.announces { "a new address" } else { "its address in --peers" };
             tracing::info!(
                 node = member.place,
                 known,
-                told,
+                told = candidate,
                 "a member answers at {found}; using that address until the leader records it"
             );
         }
@@ -119,9 +123,9 @@ impl Seeker {
 }
 
 /// A member that may have moved from the address at which it is called to a candidate address.
-struct Sighting {
+struct AddressCandidate {
     id: u64,
     member: PeerNode,
-    called: String,
-    told: String,
+    current: String,
+    candidate: String,
 }

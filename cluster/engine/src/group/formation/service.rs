@@ -53,7 +53,7 @@ impl PeerService {
     }
 
     /// Checks that a call is meant for this node. Returns the Raft handle and the caller's header.
-    fn called(&self, metadata: &MetadataMap) -> Result<(&Arc<PacedHandle>, PeerHeader), Status> {
+    fn authorize(&self, metadata: &MetadataMap) -> Result<(&Arc<PacedHandle>, PeerHeader), Status> {
         let handle = self.running()?;
         let caller = handle.caller(metadata).inspect_err(|refusal| {
             if self.refusals.allows(Instant::now()) {
@@ -69,7 +69,7 @@ impl Peer for PeerService {
     async fn hello(&self, request: Request<HelloRequest>) -> Result<Response<HelloReply>, Status> {
         let certified = request.metadata().get(CERTIFIED_PLACE_KEY);
         let certified = certified.and_then(|it| it.to_str().ok()?.parse::<u64>().ok());
-        let asks = request.into_inner();
+        let hello = request.into_inner();
         let own = self.folder.identity();
         let mut reply = HelloReply {
             place: own.place,
@@ -87,20 +87,20 @@ impl Peer for PeerService {
             Stage::Member => WireStage::Member,
         });
         if let Some(handle) = self.running.get() {
-            if certified == Some(asks.place) && !asks.address.is_empty() {
-                handle.whereabouts.lock().claims.insert(asks.place, asks.address.clone());
+            if certified == Some(hello.place) && !hello.address.is_empty() {
+                handle.whereabouts.lock().claims.insert(hello.place, hello.address.clone());
             }
-            let replacement = handle.state.read().shard.replacement(asks.place);
+            let replacement = handle.state.read().shard.replacement(hello.place);
             // A Raft id that is already in the membership is offered only to the data folder that holds it.
             let open = |id: &u64| {
-                handle.node(*id).is_none_or(|node| node.incarnation[..] == asks.incarnation[..])
+                handle.node(*id).is_none_or(|node| node.incarnation[..] == hello.incarnation[..])
             };
             reply.replacement = replacement.filter(open).unwrap_or(0);
-            reply.place_is_taken = handle.has_place(asks.place);
+            reply.place_is_taken = handle.has_place(hello.place);
             reply.level = handle.levels.allowed.0;
             reply.is_drained = *handle.drained.borrow();
         }
-        self.unique.answer_with(&asks, self.running.get(), &mut reply);
+        self.unique.answer_with(&hello, self.running.get(), &mut reply);
         Ok(Response::new(reply))
     }
 
@@ -148,7 +148,7 @@ impl Peer for PeerService {
     }
 
     async fn vote(&self, request: Request<RaftMessage>) -> Result<Response<RaftMessage>, Status> {
-        let (handle, from) = self.called(request.metadata())?;
+        let (handle, from) = self.authorize(request.metadata())?;
         handle.vote(&from, request.get_ref()).map_ok(Response::new).await
     }
 
@@ -156,12 +156,12 @@ impl Peer for PeerService {
         &self,
         request: Request<RaftMessage>,
     ) -> Result<Response<RaftMessage>, Status> {
-        let (handle, from) = self.called(request.metadata())?;
+        let (handle, from) = self.authorize(request.metadata())?;
         handle.pre_vote(&from, request.get_ref()).map_ok(Response::new).await
     }
 
     async fn append(&self, request: Request<RaftMessage>) -> Result<Response<RaftMessage>, Status> {
-        let (handle, from) = self.called(request.metadata())?;
+        let (handle, from) = self.authorize(request.metadata())?;
         handle.append(&from, request.get_ref()).map_ok(Response::new).await
     }
 
@@ -171,7 +171,7 @@ impl Peer for PeerService {
         &self,
         request: Request<Streaming<RaftMessage>>,
     ) -> Result<Response<Self::StreamAppendStream>, Status> {
-        let (handle, from) = self.called(request.metadata())?;
+        let (handle, from) = self.authorize(request.metadata())?;
         // The stream ends when the leader closes it or its connection breaks. In both cases the leader opens a new one.
         let requests =
             request.into_inner().scan((), |(), message| std::future::ready(message.ok()));
@@ -182,7 +182,7 @@ impl Peer for PeerService {
         &self,
         request: Request<Streaming<SnapshotChunk>>,
     ) -> Result<Response<RaftMessage>, Status> {
-        let (handle, from) = self.called(request.metadata())?;
+        let (handle, from) = self.authorize(request.metadata())?;
         let mut is_first = true;
         let parts = request.into_inner().map_ok(move |SnapshotChunk { head, data }| {
             match std::mem::take(&mut is_first) {
@@ -197,7 +197,7 @@ impl Peer for PeerService {
         &self,
         request: Request<RaftMessage>,
     ) -> Result<Response<RaftMessage>, Status> {
-        let (handle, from) = self.called(request.metadata())?;
+        let (handle, from) = self.authorize(request.metadata())?;
         handle.transfer_leader(&from, request.get_ref()).map_ok(Response::new).await
     }
 }

@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_the_leaders_own_is_refused_by_name() {
+    fn leader_only_operations_are_refused_by_name() {
         for (op, name) in [
             (Op::ClockEpoch(ClockEpoch::default()), "ClockEpoch"),
             (Op::SetDerived(SetDerived::default()), "SetDerived"),
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_be_passed_on_is_whole() {
+    fn forwarded_operations_must_be_well_formed() {
         let long = |track: &mut Track| track.title = "x".repeat(TAG_BYTES_MAX + 1);
         for (op, wanted) in [
             (open(16, "ann", &[]), "ok"),
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_level_in_force_does_not_know_is_not_taken() {
+    fn operations_above_the_level_in_force_are_refused() {
         let op = open(16, "ann", &[1; 8]);
         assert_eq!(code(&op, FeatureLevel::FIRST), "unavailable");
         assert_eq!(code(&op, FeatureLevel::GUARDED), "ok");

@@ -9,7 +9,7 @@ use jam_proto::wire::peer::v1::{Answer, Refused, SessionAnswer};
 use tonic::{Code, Status};
 
 use crate::error::api_error::ApiError;
-use crate::net::peers::judge_code;
+use crate::net::peers::classify_code;
 
 /// Encodes a result for the node that forwarded the proposal.
 pub fn to_wire(proposed: Result<Outcome, ApiError>) -> Answer {
@@ -69,7 +69,7 @@ pub fn from_wire(answer: Answer) -> Result<Outcome, ApiError> {
         Wire::People(_) => Outcome::People(Ok(())),
         Wire::Nothing(_) => Outcome::Nothing,
         Wire::Refused(Refused { grpc_code, code, message }) => {
-            return Err(judge_code(Code::from_i32(grpc_code), code.as_str().into(), &message));
+            return Err(classify_code(Code::from_i32(grpc_code), code.as_str().into(), &message));
         }
     })
 }
@@ -82,7 +82,7 @@ mod tests {
     use jam_proto::time::SharedTime;
 
     #[test]
-    fn answers_come_back() {
+    fn answers_survive_a_round_trip() {
         let reply = Reply {
             revision: Revision(7),
             effective_at: SharedTime(9),

@@ -21,11 +21,11 @@ use super::{LeaderEndpoint, answer};
 use crate::error::api_error::ApiError;
 use crate::net::peers::{NodeChannels, judge};
 use crate::task::batches::{BatchSink, Limits, run_batches};
-use crate::task::fair::{Line, Sender};
+use crate::task::fair::{Flow, Sender};
 use crate::task::request::{self, RequestId};
 
 /// How long to wait beyond the deadline for the leader's reply to arrive.
-const WAY_BACK: Duration = Duration::from_millis(100);
+const REPLY_GRACE: Duration = Duration::from_millis(100);
 /// This exceeds the batch limit, because an operation can be as large as a request and the enclosing fields add to that.
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 
@@ -44,7 +44,7 @@ type Queued = (Sender, PendingProposal);
 pub struct ForwardQueues {
     links: Arc<NodeChannels>,
     cluster_id: Vec<u8>,
-    queues: Mutex<BTreeMap<(String, Line), mpsc::WeakUnboundedSender<Queued>>>,
+    queues: Mutex<BTreeMap<(String, Flow), mpsc::WeakUnboundedSender<Queued>>>,
 }
 
 impl ForwardQueues {
@@ -62,18 +62,18 @@ impl ForwardQueues {
         let (answer, answered) = oneshot::channel();
         let pending = PendingProposal { op, request: request::current(), deadline, answer };
         // The queue's task runs for as long as any caller holds this handle.
-        let queue = self.queue(endpoint, sender.line());
+        let queue = self.queue(endpoint, sender.flow());
         let _ = queue.send((sender, pending));
-        match timeout_at(deadline + WAY_BACK, answered).await {
+        match timeout_at(deadline + REPLY_GRACE, answered).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(_)) | Err(_) => Err(ApiError::Unknown),
         }
     }
 
-    fn queue(&self, endpoint: LeaderEndpoint, line: Line) -> mpsc::UnboundedSender<Queued> {
+    fn queue(&self, endpoint: LeaderEndpoint, flow: Flow) -> mpsc::UnboundedSender<Queued> {
         let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
-        let of = (endpoint.address, line);
-        if let Some(queue) = queues.get(&of).and_then(mpsc::WeakUnboundedSender::upgrade) {
+        let key = (endpoint.address, flow);
+        if let Some(queue) = queues.get(&key).and_then(mpsc::WeakUnboundedSender::upgrade) {
             return queue;
         }
         let (queue, pending) = mpsc::unbounded_channel();
@@ -84,7 +84,7 @@ impl ForwardQueues {
         };
         tokio::spawn(run_batches(sink, pending));
         queues.retain(|_, queue| queue.strong_count() > 0);
-        queues.insert(of, queue.downgrade());
+        queues.insert(key, queue.downgrade());
         queue
     }
 }
@@ -99,21 +99,22 @@ impl BatchSink for ForwardSink {
     type Item = PendingProposal;
     /// Two calls may be in flight, so that the leader writes one call's proposals to disk while the next call travels. The leader
     /// processes a whole call at once on Raft's thread, so a call holds no more proposals than take it a millisecond.
-    const LIMITS: Limits = Limits { in_flight: 2, items: 256, each: 256, bytes: 256 << 10 };
+    const LIMITS: Limits =
+        Limits { in_flight: 2, items: 256, items_per_origin: 256, bytes: 256 << 10 };
 
     fn size(pending: &PendingProposal) -> usize {
         pending.op.encoded_len()
     }
 
-    async fn hand_over(&mut self, batch: Vec<PendingProposal>) -> BoxFuture<'static, ()> {
+    async fn submit(&mut self, batch: Vec<PendingProposal>) -> BoxFuture<'static, ()> {
         let now = Instant::now();
-        let mut last = now;
+        let mut latest_deadline = now;
         let mut proposals = Vec::with_capacity(batch.len());
         let mut answers = Vec::with_capacity(batch.len());
         // Skip the proposals whose callers have already given up.
         for pending in batch.into_iter().filter(|pending| !pending.answer.is_closed()) {
             let left = pending.deadline.saturating_duration_since(now);
-            last = last.max(pending.deadline);
+            latest_deadline = latest_deadline.max(pending.deadline);
             proposals.push(Proposal {
                 timeout_ms: u32::try_from(left.as_millis()).unwrap_or(u32::MAX),
                 entry: Some(LogEntry { op: Some(pending.op), ..Default::default() }),
@@ -130,16 +131,16 @@ impl BatchSink for ForwardSink {
             if answers.is_empty() {
                 return;
             }
-            match timeout_at(last + WAY_BACK, client.propose(request)).await {
+            match timeout_at(latest_deadline + REPLY_GRACE, client.propose(request)).await {
                 Ok(Ok(reply)) => {
                     let replies = reply.into_inner().answers;
-                    for (asked, answer) in answers.into_iter().zip(replies) {
-                        let _ = asked.send(answer::from_wire(answer));
+                    for (caller, answer) in answers.into_iter().zip(replies) {
+                        let _ = caller.send(answer::from_wire(answer));
                     }
                 }
                 Ok(Err(status)) => {
-                    for asked in answers {
-                        let _ = asked.send(Err(judge(&status)));
+                    for caller in answers {
+                        let _ = caller.send(Err(judge(&status)));
                     }
                 }
                 // All callers have timed out by now.

@@ -60,12 +60,12 @@ impl Forwarder {
         for member in status.members.iter().filter(|member| member.place == place) {
             found = true;
             if member.id == status.id {
-                return Err(is_up(member));
+                return Err(still_up_error(member));
             }
             match self.ask(member).await {
                 Asked::Silent => {}
-                Asked::Refuses => return Err(refuses(place)),
-                Asked::Answers(_) => return Err(is_up(member)),
+                Asked::Refuses => return Err(refuses_calls_error(place)),
+                Asked::Answers(_) => return Err(still_up_error(member)),
             }
         }
         if found {
@@ -76,7 +76,7 @@ impl Forwarder {
     }
 }
 
-fn is_up(member: &Member) -> ApiError {
+fn still_up_error(member: &Member) -> ApiError {
     let Member { place, voter, .. } = member;
     let who = match *voter || member.is_edge() {
         true => format!("node {place} is up and healthy"),
@@ -85,7 +85,7 @@ fn is_up(member: &Member) -> ApiError {
     ApiError::Invalid(format!("{who}; only a node whose disk was lost is replaced (stop it first)"))
 }
 
-fn refuses(place: u64) -> ApiError {
+fn refuses_calls_error(place: u64) -> ApiError {
     ApiError::Invalid(format!(
         "node {place} is up and refuses the leader's calls: give both the same --peer-token-file, or stop it first"
     ))

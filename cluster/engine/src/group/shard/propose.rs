@@ -173,13 +173,13 @@ impl Proposals {
         let request = request::current();
         let waiting = Waiting { op, request, opening, claimed: claimed.clone(), answer, passage };
         self.queue.send((sender, waiting)).map_err(|_| ended())?;
-        let mut look_at = Instant::now() + POLL_INTERVAL;
+        let mut next_check = Instant::now() + POLL_INTERVAL;
         let withdrawn = loop {
             tokio::select! {
                 biased;
                 answer = &mut answered => return answer.unwrap_or(Err(ProposeError::Unknown)),
                 Ok(()) = statuses.changed() => {}
-                () = sleep_until(look_at.min(deadline)) => look_at += POLL_INTERVAL,
+                () = sleep_until(next_check.min(deadline)) => next_check += POLL_INTERVAL,
             }
             if let Err(refusal) = self.leading.term(opening) {
                 break refusal;
@@ -210,31 +210,33 @@ const _: () = assert!(Proposer::LIMITS.bytes * 4 <= MESSAGE_BYTES_MAX);
 impl BatchSink for Proposer {
     type Item = Waiting;
     /// Two batches may be in flight, so that the disks write the next entry while the previous one's acknowledgements travel.
-    const LIMITS: Limits = Limits { in_flight: 2, items: 1024, each: 8, bytes: 256 << 10 };
+    const LIMITS: Limits =
+        Limits { in_flight: 2, items: 1024, items_per_origin: 8, bytes: 256 << 10 };
 
     fn size(waiting: &Waiting) -> usize {
         waiting.op.encoded_len()
     }
 
     /// Stamps a batch and hands it to Raft.
-    async fn hand_over(&mut self, batch: Vec<Waiting>) -> BoxFuture<'static, ()> {
+    async fn submit(&mut self, batch: Vec<Waiting>) -> BoxFuture<'static, ()> {
         let term = self.leading.term(false);
         let opening_term = self.leading.term(true);
         let mut entries = Vec::with_capacity(batch.len());
         let mut answers: Vec<Answer> = Vec::with_capacity(batch.len());
         let mut requests = Vec::with_capacity(batch.len());
-        let mut leads_in = None;
+        let mut batch_term = None;
         let mut passages = Vec::new();
         for Waiting { op, request, opening, claimed, answer, passage } in batch {
             if claimed.swap(true, Ordering::AcqRel) {
                 continue;
             }
             let leads = if opening { &opening_term } else { &term };
-            let may = leads.clone().and_then(|term| self.leading.check_holders(&op).map(|()| term));
+            let checked =
+                leads.clone().and_then(|term| self.leading.check_holders(&op).map(|()| term));
             let is_held = !opening && self.waits_for_outage(&op);
-            match may {
+            match checked {
                 // The batch becomes one entry, so all proposals must share the term of the first one.
-                Ok(term) if !is_held && *leads_in.get_or_insert(term) == term => {
+                Ok(term) if !is_held && *batch_term.get_or_insert(term) == term => {
                     requests.push((request, About::op(&op)));
                     entries.push(self.stamp(op, opening));
                     answers.push(answer);
@@ -246,7 +248,7 @@ impl BatchSink for Proposer {
             }
         }
         let (responder, written) = ProgressResponder::complete_only();
-        let taken = match leads_in {
+        let taken = match batch_term {
             Some(term) => {
                 let write = self.leading.handle.raft.write(Proposal::new(entries));
                 write.responder(responder).with_leader(term).await
@@ -360,9 +362,9 @@ impl Proposer {
             Op::Command(command) => command.command.as_ref().and_then(|it| it.kind.as_ref()),
             _ => None,
         };
-        let is_true_of_room = |is_so: fn(&Shard, &RoomCode) -> bool| {
+        let is_true_of_room = |predicate: fn(&Shard, &RoomCode) -> bool| {
             let state = self.leading.handle.state.read();
-            room.is_some_and(|room| is_so(&state.shard, room))
+            room.is_some_and(|room| predicate(&state.shard, room))
         };
         let queued_at = match kind {
             Some(Kind::Back(_)) => return !is_true_of_room(op_info::goes_back_beyond_queue),

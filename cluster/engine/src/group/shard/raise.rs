@@ -98,7 +98,7 @@ impl Group {
 /// while its own build allows a higher level.
 pub async fn raise_when_allowed(group: Group) {
     let allowed = group.inner.handle.levels.allowed;
-    let mut told = None;
+    let mut last_logged = None;
     while !group.is_stopped() {
         poll::pause(ASK_EVERY).await;
         let may_rise = group.read(|shard| shard.level() < allowed && !shard.is_level_held());
@@ -108,9 +108,9 @@ pub async fn raise_when_allowed(group: Group) {
         let raised = async { Ok(group.raise_to(group.allowed_level(false).await?).await?) };
         match raised.await {
             Ok(level) => tracing::info!(%level, "the cluster's feature level rises"),
-            Err(RaiseError::Held(held)) if told.as_ref() != Some(&held) => {
+            Err(RaiseError::Held(held)) if last_logged.as_ref() != Some(&held) => {
                 tracing::info!(reason = %held, "the cluster's feature level can't rise yet");
-                told = Some(held);
+                last_logged = Some(held);
             }
             Err(error) => tracing::debug!(%error, "the cluster's feature level does not rise"),
         }

@@ -23,24 +23,24 @@ pub struct Reads {
     leading: Arc<Leading>,
     /// Raft's runtime, where client work can't delay the confirmation.
     runtime: Handle,
-    questions: SingleFlight<(), Result<(), ProposeError>>,
+    confirmations: SingleFlight<(), Result<(), ProposeError>>,
 }
 
 impl Reads {
     /// Must be called on Raft's runtime.
     pub fn new(leading: Arc<Leading>) -> Self {
-        Self { leading, runtime: Handle::current(), questions: SingleFlight::default() }
+        Self { leading, runtime: Handle::current(), confirmations: SingleFlight::default() }
     }
 }
 
 impl Group {
     /// Waits until this node's state includes everything that any node acknowledged before the call (ReadIndex). Leader only.
     pub async fn read_barrier(&self, timeout: Duration) -> Result<(), ProposeError> {
-        let Reads { leading, runtime, questions } = &self.inner.reads;
+        let Reads { leading, runtime, confirmations } = &self.inner.reads;
         let deadline = Instant::now() + timeout;
         let leading = leading.clone();
         let confirmed =
-            questions.ask((), runtime.clone(), move || async move { leading.confirm().await });
+            confirmations.ask((), runtime.clone(), move || async move { leading.confirm().await });
         timeout_at(deadline, confirmed).await.unwrap_or(Err(ProposeError::NoQuorum))
     }
 }
@@ -65,8 +65,8 @@ impl Leading {
                 return Err(ProposeError::NoQuorum);
             }
         };
-        let rest = deadline.saturating_duration_since(Instant::now());
-        match linearizer.try_await_ready(raft, Some(rest)).await {
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        match linearizer.try_await_ready(raft, Some(remaining)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) => Err(ProposeError::NoQuorum),
             Err(fatal) => Err(self.stopped(&fatal)),

@@ -58,7 +58,7 @@ impl Group {
         if leader != Some(own) {
             return Err(ProposeError::NotLeader { leader: None }.into());
         }
-        if !self.is_heard(to).await {
+        if !self.acknowledges_heartbeat(to).await {
             return Err(TransferError::Silent(to));
         }
         handle.announce_own_transfer(to);
@@ -80,7 +80,7 @@ impl Group {
     }
 
     /// Whether `node` acknowledges a heartbeat that this leader sends after this call.
-    async fn is_heard(&self, node: u64) -> bool {
+    async fn acknowledges_heartbeat(&self, node: u64) -> bool {
         let mut metrics = self.inner.handle.raft.metrics();
         let began = InstantOf::<PacedTypes>::now();
         let heard = async {
@@ -109,12 +109,12 @@ impl Group {
         let alive: Vec<Member> =
             voters.iter().filter(|it| it.alive == Some(true)).cloned().collect();
         let drained = self.inner.handle.drained_among(&alive).await;
-        let heir = |member: Member| Heir { is_drained: drained.contains(&member.id), member };
-        let mut heirs: Vec<Heir> = voters.into_iter().map(heir).collect();
-        heirs.sort_by_key(|Heir { member, is_drained }| {
+        let candidate = |member: Member| Heir { is_drained: drained.contains(&member.id), member };
+        let mut candidates: Vec<Heir> = voters.into_iter().map(candidate).collect();
+        candidates.sort_by_key(|Heir { member, is_drained }| {
             (*is_drained, Reverse((member.alive, member.matched)), member.id)
         });
-        heirs
+        candidates
     }
 
     /// Hands leadership over if this node leads and another voter is alive. Even a drained voter is better than an election.
@@ -124,16 +124,16 @@ impl Group {
 
     /// Like [`Self::hand_over`], but never picks a drained node.
     pub async fn step_aside(&self) {
-        self.hand_over_to(|heir| !heir.is_drained).await;
+        self.hand_over_to(|candidate| !candidate.is_drained).await;
     }
 
     async fn hand_over_to(&self, may_lead: fn(&Heir) -> bool) {
         if !self.status().leads_with_lease {
             return;
         }
-        let mut heirs = self.heirs().await;
-        heirs.retain(|heir| heir.member.alive == Some(true) && may_lead(heir));
-        for Heir { member, .. } in heirs {
+        let mut candidates = self.heirs().await;
+        candidates.retain(|candidate| candidate.member.alive == Some(true) && may_lead(candidate));
+        for Heir { member, .. } in candidates {
             match self.transfer(member.id, HAND_OVER_TIMEOUT).await {
                 Ok(_) => return,
                 Err(TransferError::Silent(_)) => {}

@@ -24,7 +24,7 @@ pub struct Process {
 
 /// A member's verdict on a calling process, relative to another process of the same data folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Word {
+pub enum Verdict {
     /// No other process is known.
     Alone,
     /// The named process started earlier, but may be dead.
@@ -52,12 +52,12 @@ struct Caller {
 
 impl Callers {
     /// Forgets the data folders that no longer belong to a member.
-    pub fn keep(&mut self, is_member: impl Fn(Id) -> bool) {
+    pub fn retain_members(&mut self, is_member: impl Fn(Id) -> bool) {
         self.folders.retain(|folder, _| is_member(*folder));
     }
 
     /// Records a call from a process of `folder` at `now_ms` on this node's clock, and returns the verdict for it.
-    pub fn hear(&mut self, folder: Id, process: Process, now_ms: i64) -> Word {
+    pub fn record_call(&mut self, folder: Id, process: Process, now_ms: i64) -> Verdict {
         let callers = self.folders.entry(folder).or_default();
         let age_ms = i64::try_from(process.age_ms).unwrap_or(i64::MAX);
         let mut began_ms = now_ms.saturating_sub(age_ms);
@@ -66,29 +66,29 @@ impl Callers {
         }
         let Process { id, stays_over, .. } = process;
         let own = Caller { process: id, began_ms, stays_over };
-        let word = own.word(callers);
+        let verdict = own.verdict(callers);
         if callers.len() >= PROCESSES_MAX {
             callers.remove(0);
         }
         callers.push(own);
-        word
+        verdict
     }
 }
 
 impl Caller {
-    fn word(&self, others: &[Self]) -> Word {
+    fn verdict(&self, others: &[Self]) -> Verdict {
         // Once the other process has acknowledged that it stays, that is final, whatever is learned about their ages later.
         if let Some(other) = others.iter().find(|other| other.stays_over.contains(&self.process)) {
-            return Word::Ends(other.process);
+            return Verdict::Ends(other.process);
         }
         let began = |caller: &Self| (caller.began_ms, caller.process);
         let (earlier, later): (Vec<&Self>, Vec<&Self>) =
             others.iter().partition(|other| began(other) < began(self));
-        let untold = later.iter().rev().find(|other| !self.stays_over.contains(&other.process));
-        match (untold, earlier.last()) {
-            (Some(other), _) => Word::Stays(other.process),
-            (None, Some(other)) => Word::Unsettled(other.process),
-            (None, None) => Word::Alone,
+        let unnotified = later.iter().rev().find(|other| !self.stays_over.contains(&other.process));
+        match (unnotified, earlier.last()) {
+            (Some(other), _) => Verdict::Stays(other.process),
+            (None, Some(other)) => Verdict::Unsettled(other.process),
+            (None, None) => Verdict::Alone,
         }
     }
 }
@@ -101,51 +101,51 @@ mod tests {
     const OLD: Id = Id([2; 16]);
     const NEW: Id = Id([1; 16]);
 
-    fn call(callers: &mut Callers, id: Id, began_ms: i64, over: &[Id], now_ms: i64) -> Word {
+    fn call(callers: &mut Callers, id: Id, began_ms: i64, over: &[Id], now_ms: i64) -> Verdict {
         let age_ms = (now_ms - began_ms) as u64;
-        callers.hear(FOLDER, Process { id, age_ms, stays_over: over.to_vec() }, now_ms)
+        callers.record_call(FOLDER, Process { id, age_ms, stays_over: over.to_vec() }, now_ms)
     }
 
     #[test]
     fn the_later_process_ends_once_the_earlier_one_knows_that_it_stays() {
         let mut callers = Callers::default();
-        assert_eq!(call(&mut callers, OLD, 0, &[], 100), Word::Alone);
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_100), Word::Unsettled(OLD));
-        assert_eq!(call(&mut callers, OLD, 0, &[], 6_000), Word::Stays(NEW));
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 6_100), Word::Unsettled(OLD));
-        assert_eq!(call(&mut callers, OLD, 0, &[NEW], 6_300), Word::Alone);
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 6_400), Word::Ends(OLD));
+        assert_eq!(call(&mut callers, OLD, 0, &[], 100), Verdict::Alone);
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_100), Verdict::Unsettled(OLD));
+        assert_eq!(call(&mut callers, OLD, 0, &[], 6_000), Verdict::Stays(NEW));
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 6_100), Verdict::Unsettled(OLD));
+        assert_eq!(call(&mut callers, OLD, 0, &[NEW], 6_300), Verdict::Alone);
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 6_400), Verdict::Ends(OLD));
     }
 
     #[test]
-    fn a_process_that_died_makes_no_successor_end() {
+    fn a_dead_process_does_not_stop_its_successor() {
         let mut callers = Callers::default();
         call(&mut callers, OLD, 0, &[], 100);
         for life in 3..40 {
             let now_ms = i64::from(life) * 1000;
-            let word = call(&mut callers, Id([life; 16]), now_ms, &[], now_ms + 1);
-            assert!(matches!(word, Word::Unsettled(_)), "{word:?}");
+            let verdict = call(&mut callers, Id([life; 16]), now_ms, &[], now_ms + 1);
+            assert!(matches!(verdict, Verdict::Unsettled(_)), "{verdict:?}");
         }
         // A call that the dead process had sent arrives late.
         let mut callers = Callers::default();
         call(&mut callers, NEW, 5_000, &[], 5_100);
         call(&mut callers, OLD, 0, &[], 9_000);
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 9_100), Word::Unsettled(OLD));
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 9_100), Verdict::Unsettled(OLD));
     }
 
     #[test]
     fn a_member_that_has_just_started_goes_by_the_age() {
         let mut callers = Callers::default();
         call(&mut callers, NEW, 5_000, &[], 5_100);
-        assert_eq!(call(&mut callers, OLD, -100_000, &[], 5_200), Word::Stays(NEW));
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_300), Word::Unsettled(OLD));
+        assert_eq!(call(&mut callers, OLD, -100_000, &[], 5_200), Verdict::Stays(NEW));
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_300), Verdict::Unsettled(OLD));
     }
 
     #[test]
-    fn folders_of_others_are_forgotten() {
+    fn folders_of_non_members_are_forgotten() {
         let mut callers = Callers::default();
         call(&mut callers, OLD, 0, &[], 100);
-        callers.keep(|folder| folder != FOLDER);
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_100), Word::Alone);
+        callers.retain_members(|folder| folder != FOLDER);
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_100), Verdict::Alone);
     }
 }

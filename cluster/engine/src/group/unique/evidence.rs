@@ -1,6 +1,6 @@
 //! Decides from the peers' reports whether this node must stop. It does no I/O.
 
-use super::callers::{PROCESSES_MAX, Word};
+use super::callers::{PROCESSES_MAX, Verdict};
 use crate::disk::identity::Id;
 
 /// Why a node must stop. A `place` is the node id given by `--id`.
@@ -33,7 +33,7 @@ pub enum Unfit {
         "another process, which started earlier, runs as node {}{}: this data folder or that one is a copy of the other. \
          Remove the copy; only one of them may ever run",
         jam_proto::place::of(*.node),
-        where_it_is(.address)
+        address_suffix(.address)
     )]
     Copied {
         /// This node's Raft id.
@@ -43,7 +43,7 @@ pub enum Unfit {
     },
 }
 
-fn where_it_is(address: &Option<String>) -> String {
+fn address_suffix(address: &Option<String>) -> String {
     address.as_ref().map(|address| format!(" at {address}")).unwrap_or_default()
 }
 
@@ -55,11 +55,11 @@ pub struct Evidence {
     /// Whether a member has reported that the log removed this node id, and that the node has left the membership. This is final.
     is_removed: bool,
     /// The most recently reported other processes of the same data folder.
-    others: Vec<Said>,
+    others: Vec<Rival>,
 }
 
 #[derive(Clone, Debug)]
-struct Said {
+struct Rival {
     other: Id,
     stays: bool,
     ends: bool,
@@ -79,34 +79,34 @@ impl Evidence {
     }
 
     /// Records a member's verdict concerning another process.
-    pub fn told(&mut self, word: Word) {
-        match word {
-            Word::Stays(other) => self.of(other).stays = true,
-            Word::Ends(other) => self.of(other).ends = true,
-            Word::Alone | Word::Unsettled(_) => {}
+    pub fn told(&mut self, verdict: Verdict) {
+        match verdict {
+            Verdict::Stays(other) => self.rival(other).stays = true,
+            Verdict::Ends(other) => self.rival(other).ends = true,
+            Verdict::Alone | Verdict::Unsettled(_) => {}
         }
     }
 
     /// Records that another process of this data folder answered at `address`.
     pub fn met(&mut self, other: Id, address: &str) {
-        self.of(other).address = Some(address.to_owned());
+        self.rival(other).address = Some(address.to_owned());
     }
 
     /// Returns the processes against which this one was told to stay. Each call includes them as an acknowledgement.
     pub fn stays_over(&self) -> Vec<Id> {
-        self.others.iter().filter(|said| said.stays).map(|said| said.other).collect()
+        self.others.iter().filter(|rival| rival.stays).map(|rival| rival.other).collect()
     }
 
-    fn of(&mut self, other: Id) -> &mut Said {
-        let known = self.others.iter().position(|said| said.other == other);
-        let said = match known {
+    fn rival(&mut self, other: Id) -> &mut Rival {
+        let known = self.others.iter().position(|rival| rival.other == other);
+        let rival = match known {
             Some(at) => self.others.remove(at),
-            None => Said { other, stays: false, ends: false, address: None },
+            None => Rival { other, stays: false, ends: false, address: None },
         };
         if self.others.len() >= PROCESSES_MAX {
             self.others.remove(0);
         }
-        self.others.push(said);
+        self.others.push(rival);
         self.others.last_mut().expect("it was pushed")
     }
 
@@ -125,9 +125,9 @@ impl Evidence {
         if self.is_removed {
             return Some(Unfit::Removed { place });
         }
-        let must_end = |said: &&Said| said.ends && (!said.stays || own > said.other);
-        let said = self.others.iter().find(must_end)?;
-        Some(Unfit::Copied { node, address: said.address.clone() })
+        let must_end = |rival: &&Rival| rival.ends && (!rival.stays || own > rival.other);
+        let rival = self.others.iter().find(must_end)?;
+        Some(Unfit::Copied { node, address: rival.address.clone() })
     }
 }
 
@@ -140,44 +140,44 @@ mod tests {
     const HIGH: Id = Id([2; 16]);
 
     #[test]
-    fn what_a_node_concludes() {
+    fn a_node_stops_only_on_conclusive_evidence() {
         #[derive(Clone, Copy)]
-        enum Told {
+        enum Report {
             Holder(u64),
-            Word(Word),
+            Verdict(Verdict),
         }
-        use Told::{Holder, Word as Says};
+        use Report::{Holder, Verdict as Says};
         let copied = || Some(Unfit::Copied { node: 3, address: None });
         let replaced = |by| Some(Unfit::Replaced { node: 3, place: 3, by });
-        for (own, told, concluded) in [
+        for (own, reports, concluded) in [
             // Neither silence nor an undecided verdict stops the process.
             (LOW, vec![], None),
             (LOW, vec![Holder(0)], None),
-            (LOW, vec![Says(Word::Alone)], None),
-            (LOW, vec![Says(Word::Unsettled(HIGH))], None),
+            (LOW, vec![Says(Verdict::Alone)], None),
+            (LOW, vec![Says(Verdict::Unsettled(HIGH))], None),
             // A lagging member reports this node's predecessor.
             (LOW, vec![Holder(2)], None),
             (LOW, vec![Holder(0), Holder(101), Holder(0)], replaced(101)),
-            (LOW, vec![Holder(102), Holder(101), Says(Word::Ends(HIGH))], replaced(102)),
-            (LOW, vec![Says(Word::Stays(HIGH))], None),
-            (LOW, vec![Says(Word::Ends(HIGH))], copied()),
-            (HIGH, vec![Says(Word::Ends(LOW)), Says(Word::Unsettled(LOW))], copied()),
+            (LOW, vec![Holder(102), Holder(101), Says(Verdict::Ends(HIGH))], replaced(102)),
+            (LOW, vec![Says(Verdict::Stays(HIGH))], None),
+            (LOW, vec![Says(Verdict::Ends(HIGH))], copied()),
+            (HIGH, vec![Says(Verdict::Ends(LOW)), Says(Verdict::Unsettled(LOW))], copied()),
             // Members disagree.
-            (LOW, vec![Says(Word::Ends(HIGH)), Says(Word::Stays(HIGH))], None),
-            (HIGH, vec![Says(Word::Stays(LOW)), Says(Word::Ends(LOW))], copied()),
+            (LOW, vec![Says(Verdict::Ends(HIGH)), Says(Verdict::Stays(HIGH))], None),
+            (HIGH, vec![Says(Verdict::Stays(LOW)), Says(Verdict::Ends(LOW))], copied()),
             // The process wins against one rival and loses against another.
-            (LOW, vec![Says(Word::Stays(HIGH)), Says(Word::Ends(Id([3; 16])))], copied()),
+            (LOW, vec![Says(Verdict::Stays(HIGH)), Says(Verdict::Ends(Id([3; 16])))], copied()),
         ] {
             let mut evidence = Evidence::default();
             let mut text = String::new();
-            for one in told {
-                match one {
+            for report in reports {
+                match report {
                     Holder(node) => evidence.held_by(node),
-                    Says(word) => evidence.told(word),
+                    Says(verdict) => evidence.told(verdict),
                 }
-                text += match one {
+                text += match report {
                     Holder(node) => format!("held by {node}; "),
-                    Says(word) => format!("{word:?}; "),
+                    Says(verdict) => format!("{verdict:?}; "),
                 }
                 .as_str();
             }
@@ -186,50 +186,52 @@ mod tests {
     }
 
     #[test]
-    fn the_sentence_says_what_to_do() {
+    fn the_error_message_says_what_to_do() {
         let mut evidence = Evidence::default();
-        evidence.told(Word::Ends(HIGH));
+        evidence.told(Verdict::Ends(HIGH));
         evidence.met(HIGH, "127.0.0.1:7703");
-        let said = evidence.conclude(LOW, 3, 3).expect("it ends").to_string();
+        let message = evidence.conclude(LOW, 3, 3).expect("it ends").to_string();
         assert!(
-            said.contains("runs as node 3 at 127.0.0.1:7703: ") && said.contains("Remove the copy")
+            message.contains("runs as node 3 at 127.0.0.1:7703: ")
+                && message.contains("Remove the copy")
         );
         evidence.held_by(101);
-        let said = evidence.conclude(LOW, 3, 3).expect("it ends").to_string();
+        let message = evidence.conclude(LOW, 3, 3).expect("it ends").to_string();
         assert!(
-            said.contains("node 3 was replaced") && said.contains("cluster replace 3"),
-            "{said}"
+            message.contains("node 3 was replaced") && message.contains("cluster replace 3"),
+            "{message}"
         );
     }
 
     /// Simulates two processes of one data folder and some members. Requests and replies get lost, members restart, and the ages
     /// that they see are wrong.
-    struct Game {
-        draws: u64,
+    struct Simulation {
+        rng_state: u64,
         members: Vec<Callers>,
         processes: Vec<(Id, Evidence)>,
     }
 
-    impl Game {
+    impl Simulation {
         fn new(seed: u64) -> Self {
-            let mut game = Self {
-                draws: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15),
+            let mut simulation = Self {
+                rng_state: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15),
                 members: vec![],
                 processes: vec![],
             };
-            for _ in 0..1 + game.draw(3) {
-                game.members.push(Callers::default());
+            for _ in 0..1 + simulation.draw(3) {
+                simulation.members.push(Callers::default());
             }
             for id in [LOW, HIGH] {
-                game.processes.push((id, Evidence::default()));
+                simulation.processes.push((id, Evidence::default()));
             }
-            game
+            simulation
         }
 
         /// Returns a random number below `end`, using SplitMix64.
         fn draw(&mut self, end: u64) -> u64 {
-            self.draws = self.draws.wrapping_add(0x9e37_79b9_7f4a_7c15);
-            let mixed = (self.draws ^ (self.draws >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+            self.rng_state = self.rng_state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+            let mixed =
+                (self.rng_state ^ (self.rng_state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
             let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
             (mixed ^ (mixed >> 31)) % end
         }
@@ -237,9 +239,9 @@ mod tests {
         fn call(&mut self, from: usize, to: usize, lost: bool, age_ms: u64, now_ms: i64) {
             let (id, evidence) = &mut self.processes[from];
             let process = Process { id: *id, age_ms, stays_over: evidence.stays_over() };
-            let word = self.members[to].hear(Id([9; 16]), process, now_ms);
+            let verdict = self.members[to].record_call(Id([9; 16]), process, now_ms);
             if !lost {
-                evidence.told(word);
+                evidence.told(verdict);
             }
         }
 
@@ -255,33 +257,34 @@ mod tests {
     #[test]
     fn one_of_two_processes_ends_and_never_both() {
         for seed in 0..20_000 {
-            let mut game = Game::new(seed);
+            let mut simulation = Simulation::new(seed);
             let mut now_ms = 100_000;
-            for _ in 0..game.draw(30) {
+            for _ in 0..simulation.draw(30) {
                 now_ms += 10;
-                let running: Vec<usize> = (0..2).filter(|at| !game.ended().contains(at)).collect();
+                let running: Vec<usize> =
+                    (0..2).filter(|at| !simulation.ended().contains(at)).collect();
                 assert!(!running.is_empty(), "both ended by seed {seed}");
-                let from = running[game.draw(running.len() as u64) as usize];
-                let to = game.draw(game.members.len() as u64) as usize;
-                if game.draw(10) == 0 {
-                    game.members[to] = Callers::default();
+                let from = running[simulation.draw(running.len() as u64) as usize];
+                let to = simulation.draw(simulation.members.len() as u64) as usize;
+                if simulation.draw(10) == 0 {
+                    simulation.members[to] = Callers::default();
                 }
-                let lost = game.draw(3) == 0;
-                let age_ms = game.draw(1000);
-                game.call(from, to, lost, age_ms, now_ms);
+                let lost = simulation.draw(3) == 0;
+                let age_ms = simulation.draw(1000);
+                simulation.call(from, to, lost, age_ms, now_ms);
             }
             // From now on nothing fails, and each running process calls every member.
             for _ in 0..8 {
                 for from in 0..2 {
-                    for to in 0..game.members.len() {
+                    for to in 0..simulation.members.len() {
                         now_ms += 10;
-                        if !game.ended().contains(&from) {
-                            game.call(from, to, false, 2000 - 1000 * from as u64, now_ms);
+                        if !simulation.ended().contains(&from) {
+                            simulation.call(from, to, false, 2000 - 1000 * from as u64, now_ms);
                         }
                     }
                 }
             }
-            assert_eq!(game.ended().len(), 1, "by seed {seed}");
+            assert_eq!(simulation.ended().len(), 1, "by seed {seed}");
         }
     }
 }

@@ -32,7 +32,7 @@ fn who_comes_behind_hundreds_is_in_the_next_batch() {
 }
 
 #[test]
-fn who_is_alone_may_have_all() {
+fn a_lone_origin_has_no_quota() {
     let mut queue = FairQueue::new(64);
     let now = Instant::now();
     let fill = |queue: &mut FairQueue<u32>, at| {
@@ -46,13 +46,13 @@ fn who_is_alone_may_have_all() {
     assert_eq!(queue.wait(now), None);
     queue.push(client(2, 1), 0, now);
     assert_eq!(take(&mut queue, 1024, now), [0]);
-    fill(&mut queue, now + PRESENT / 2);
-    assert_eq!(take(&mut queue, 1024, now + PRESENT / 2).len(), 464, "another one was here");
-    assert_eq!(take(&mut queue, 1024, now + PRESENT).len(), 336, "and has gone");
+    fill(&mut queue, now + ACTIVE_FOR / 2);
+    assert_eq!(take(&mut queue, 1024, now + ACTIVE_FOR / 2).len(), 464, "another one was here");
+    assert_eq!(take(&mut queue, 1024, now + ACTIVE_FOR).len(), 336, "and has gone");
 }
 
 #[test]
-fn while_others_are_there_one_origin_has_so_much_in_a_second() {
+fn an_origin_has_a_quota_while_others_are_active() {
     let mut queue = FairQueue::new(3);
     let now = Instant::now();
     assert_eq!(queue.wait(now), None);
@@ -60,13 +60,17 @@ fn while_others_are_there_one_origin_has_so_much_in_a_second() {
     queue.push(client(2, 1), 100, now);
     assert_eq!(queue.wait(now), Some(Duration::ZERO));
     assert_eq!(take(&mut queue, 2, now), [0, 100]);
-    assert_eq!(take(&mut queue, 9, now + SPAN / 2), [1, 2]);
-    assert_eq!(queue.wait(now + SPAN / 2), Some(SPAN / 2));
-    assert!(take(&mut queue, 9, now + SPAN / 2).is_empty());
-    queue.push(client(2, 1), 101, now + SPAN / 2);
-    assert_eq!(queue.wait(now + SPAN / 2), Some(Duration::ZERO), "the other one waits for nobody");
-    assert_eq!(take(&mut queue, 9, now + SPAN / 2), [101]);
-    assert_eq!(take(&mut queue, 9, now + SPAN), [3, 4, 5]);
+    assert_eq!(take(&mut queue, 9, now + QUOTA_WINDOW / 2), [1, 2]);
+    assert_eq!(queue.wait(now + QUOTA_WINDOW / 2), Some(QUOTA_WINDOW / 2));
+    assert!(take(&mut queue, 9, now + QUOTA_WINDOW / 2).is_empty());
+    queue.push(client(2, 1), 101, now + QUOTA_WINDOW / 2);
+    assert_eq!(
+        queue.wait(now + QUOTA_WINDOW / 2),
+        Some(Duration::ZERO),
+        "the other one waits for nobody"
+    );
+    assert_eq!(take(&mut queue, 9, now + QUOTA_WINDOW / 2), [101]);
+    assert_eq!(take(&mut queue, 9, now + QUOTA_WINDOW), [3, 4, 5]);
 }
 
 #[test]
@@ -87,9 +91,9 @@ proptest! {
     fn everything_comes_once_and_in_turns(
         pushes in prop::collection::vec((0_u8..4, 0_u8..3), 0..200),
         batches in prop::collection::vec(1_usize..20, 1..40),
-        each in 1_usize..8,
+        quota in 1_usize..8,
     ) {
-        let mut queue = FairQueue::new(each);
+        let mut queue = FairQueue::new(quota);
         let mut now = Instant::now();
         for (number, (origin, session)) in pushes.iter().enumerate() {
             queue.push(client(*origin, *session), (*origin, *session, number), now);
@@ -103,7 +107,7 @@ proptest! {
                 })
                 .collect();
             let batch = take(&mut queue, most, now);
-            now += SPAN;
+            now += QUOTA_WINDOW;
             if batch.is_empty() {
                 break;
             }

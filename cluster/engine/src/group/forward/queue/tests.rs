@@ -77,7 +77,7 @@ impl Net for OneConnection {
 }
 
 #[tokio::test(start_paused = true)]
-async fn nobody_waits_for_the_answers_of_those_from_elsewhere() {
+async fn an_origin_does_not_wait_for_the_proposals_of_another() {
     let (here, there) = duplex(64 << 10);
     let incoming = stream::iter([Ok::<_, io::Error>(there)]).chain(stream::pending());
     let server = Server::builder().add_service(ForwardServer::new(Leader));
@@ -87,23 +87,23 @@ async fn nobody_waits_for_the_answers_of_those_from_elsewhere() {
     let channel = jam_link::channel(&world, &address, Options::default());
 
     let credential = Credential::new(None, None).expect("none is needed");
-    let couriers =
+    let queues =
         ForwardQueues::new(Arc::new(NodeChannels::new(&World::real(), credential)), vec![1]);
     let propose = |from: u8| {
         let session = SessionId([from; 16]);
         let command = RoomCommand { session: session.to_wire(), ..RoomCommand::default() };
         let sender = Sender::Client(Origin([from; 8]), session);
-        let way = LeaderEndpoint { address: "leader".to_owned(), channel: channel.clone() };
+        let endpoint = LeaderEndpoint { address: "leader".to_owned(), channel: channel.clone() };
         let deadline = Instant::now() + Duration::from_secs(30);
-        couriers.propose(way, (sender, Op::Command(command)), deadline)
+        queues.propose(endpoint, (sender, Op::Command(command)), deadline)
     };
     let greedy = join_all((0..10).map(|_| propose(GREEDY)));
     tokio::select! {
         biased;
-        _ = greedy => panic!("they wait for longer"),
+        _ = greedy => panic!("the greedy proposals stay pending"),
         answer = propose(2) => assert_eq!(answer, Ok(Outcome::Nothing)),
     }
-    assert_eq!(couriers.queues.lock().expect("no panic").len(), 2);
+    assert_eq!(queues.queues.lock().expect("no panic").len(), 2);
     assert_eq!(propose(3).await, Ok(Outcome::Nothing));
-    assert_eq!(couriers.queues.lock().expect("no panic").len(), 1, "who has gone is forgotten");
+    assert_eq!(queues.queues.lock().expect("no panic").len(), 1, "idle queues are removed");
 }
