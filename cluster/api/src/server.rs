@@ -1,8 +1,11 @@
-//! One port for everything: gRPC and plain HTTP, HTTP/1 and HTTP/2. A request of HTTP/1 may upgrade its connection, as a WebSocket
-//! does. Its handler runs what follows by the [`Tasks`] in the request's extensions, and the bounds below hold for that as well.
+//! Serves gRPC and plain HTTP on one port, over HTTP/1 and HTTP/2. An HTTP/1 request may upgrade its connection, as a WebSocket
+//! does. Its handler runs the new protocol through the [`Tasks`] in the request's extensions, so that the limits below still
+//! apply.
 //!
-//! What a single client may take is bounded here, below all services: connections, streams on one
-//! connection, headers, frames, requests, and the time until it has shown that it may come in.
+//! This layer lies below all services and limits what one client may use: connections, streams per connection, header size,
+//! frames, requests, and the time that it may take to authenticate.
+//!
+//! Some released names call an unauthenticated connection a *stranger*, and the state of a connection a *visit*.
 
 mod answer;
 mod connection;
@@ -57,29 +60,29 @@ pub use slots::{Full, STRANGERS_MAX, STRANGERS_PER_ADDRESS, Who};
 pub(crate) use tasks::Holder;
 pub use tasks::Tasks;
 
-/// Streams at one time on one connection.
+/// The maximum number of concurrent streams on one connection.
 const STREAMS_MAX: u32 = 512;
 /// Subsonic apps send whole playlists in the URL, which the `http` crate limits to 64 KiB.
 const HEADER_BYTES_MAX: u32 = 80 << 10;
-/// After a failed accept, which most often means that the process has no file descriptor left.
+/// The pause after a failed accept, which usually means that the process has run out of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Answers a request, given who sent it.
+/// Handles a request, given its sender.
 pub type Handler = Arc<dyn Fn(Request<Body>, Caller) -> BoxFuture<'static, Response> + Send + Sync>;
 
-/// What a door asks of connections.
+/// The rules for the connections of one port.
 #[derive(Clone, Debug, Default)]
 pub struct Rules {
-    /// How many connections of one address may be open at one time that have not shown that they may come in; `None`: the default.
+    /// The maximum number of unauthenticated connections that one address may have open. `None` selects the default.
     pub strangers_per_address: Option<usize>,
-    /// Who is believed when it says that it connects for somebody else.
+    /// The proxies that are trusted to report a client's address.
     pub proxies: Proxies,
-    /// What they must speak, if they are encrypted.
+    /// The TLS acceptor, if the port is encrypted.
     pub tls: Option<Arc<Acceptor>>,
 }
 
-/// Serves until `stop`, and then lets what is under way end. `lines`: what answers may take. `clock`: what the time that they take is
-/// measured by.
+/// Serves connections until `stop` is set, and then lets the requests in progress finish. `budgets` limits the memory that
+/// responses may take, and `clock` measures the CPU time of connections.
 pub async fn serve(
     listener: Box<dyn Listener>,
     handler: Handler,
@@ -91,7 +94,7 @@ pub async fn serve(
     serve_up_to(CLIENTS_MAX, listener, handler, lines, rules, clock, stop).await;
 }
 
-/// As [`serve`], with a cap on client connections.
+/// Like [`serve`], but with a custom limit on client connections.
 pub async fn serve_up_to(
     clients_max: usize,
     listener: Box<dyn Listener>,
@@ -110,7 +113,7 @@ pub async fn serve_up_to(
         let (connection, visit) = tokio::select! {
             accepted = accept(listener.as_ref(), &door) => accepted,
             Some(_) = served.join_next() => continue,
-            // An error means that the node is gone: then nothing is served either.
+            // An error means that the node is gone, which also stops the server.
             _ = stop.wait_for(|stop| *stop) => break,
         };
         served.spawn(server.clone().receive(connection, visit, stop.clone()));
@@ -119,13 +122,13 @@ pub async fn serve_up_to(
     while served.join_next().await.is_some() {}
 }
 
-/// What the connections of a door share.
+/// The state that all connections of a port share.
 struct Server {
     handler: Handler,
     lines: Arc<Lines>,
     rules: Rules,
     shares: Arc<Shares>,
-    /// How often the log says that somebody was refused.
+    /// Rate-limits the log lines about refused connections.
     refusals: LogLimit,
 }
 
@@ -139,7 +142,7 @@ impl Server {
     ) {
         let is_proxy = |connection: &Connection| self.rules.proxies.trusts(connection.from.ip());
         if is_proxy(&connection) {
-            // Whom it is for is known before anything counts for anybody.
+            // Learn the client's address first, so that the work is charged to the right address.
             let from = connection.from;
             let hearing = Box::pin(connection.hear_proxy());
             let Some(heard) = self.greet(from, hearing, &visit, stop.clone()).await else { return };
@@ -171,7 +174,8 @@ impl Server {
         }
     }
 
-    /// The connection, once it has said what it must say before HTTP. `None`: it does not come to that.
+    /// Awaits a step that precedes HTTP: the PROXY header or the TLS handshake. Returns `None` if the step fails, the
+    /// connection has to close, or the node stops.
     async fn greet(
         &self,
         from: SocketAddr,
@@ -192,7 +196,7 @@ impl Server {
         greeted.inspect_err(refused).ok()
     }
 
-    /// Serves HTTP, and what follows if the connection is upgraded.
+    /// Serves HTTP. If the connection is upgraded, keeps enforcing its limits until it closes.
     async fn attend(
         &self,
         tasks: Tasks,
@@ -201,9 +205,10 @@ impl Server {
         stop: watch::Receiver<bool>,
     ) {
         let line = self.lines.open(connection.from);
-        // Boxed, so that an upgraded connection does not keep room for HTTP's state.
+        // Boxed, so that an upgraded connection does not keep the memory for HTTP's state.
         Box::pin(self.serve_http(tasks, connection, &visit, &line, stop)).await;
-        // It is closed by now, unless it was upgraded. Whoever has it then learns that the node stops in the same way as an answer does.
+        // The connection is closed by now unless it was upgraded. The task that owns an upgraded connection learns of a
+        // shutdown in the same way as a response stream does.
         visit.upgrade();
         let closing = line.closing();
         tokio::select! {
@@ -213,8 +218,8 @@ impl Server {
         visit.cut();
     }
 
-    /// Serves a connection until it ends, is upgraded, must go, or the node stops. It is told to go before it is cut, so that a client
-    /// knows which of its requests were not taken.
+    /// Serves HTTP until the connection ends, is upgraded or has to close, or the node stops. A graceful shutdown precedes the
+    /// abort, so that the client knows which of its requests were not accepted.
     async fn serve_http(
         &self,
         tasks: Tasks,
@@ -256,7 +261,7 @@ impl Server {
         }
     }
 
-    /// Answers the requests of a connection.
+    /// Returns the service that handles the requests of one connection.
     fn service(
         &self,
         caller: Caller,
@@ -274,7 +279,7 @@ impl Server {
             pings.note_request(request.headers());
             let client = is_proxy.then(|| caller.of_request(&proxies, request.headers()));
             let tasks = client.as_ref().map(|client| client.tasks.clone());
-            // Hyper drops the body for HTTP/1 alone.
+            // Hyper drops the body of a HEAD response only for HTTP/1.
             let is_head = request.method() == Method::HEAD;
             let answer = handler(request.map(Body::new), client.unwrap_or_else(|| caller.clone()));
             async move {
@@ -288,20 +293,21 @@ impl Server {
     }
 }
 
-/// How a connection is ended.
+/// How a connection is shut down.
 enum Farewell {
-    /// What is under way may take its time.
+    /// Requests in progress may take as long as they need.
     Patient,
-    /// What is under way has the grace of this reason.
+    /// Requests in progress get the grace period of this reason.
     Within(End),
-    /// It takes nothing, not even that it must go.
+    /// The peer does not read, so it would not even receive a GOAWAY.
     Cut,
 }
 
-/// How connections are served. Extended CONNECT (RFC 8441) is not offered: with it, browsers would open WebSockets as streams of HTTP/2.
+/// Configures HTTP/1 and HTTP/2. Extended CONNECT (RFC 8441) is not offered, because browsers would then open WebSockets as
+/// HTTP/2 streams.
 fn protocols(executor: Executor, pings: PingTimer) -> Builder<Executor> {
     let mut protocols = Builder::new(executor);
-    // With its clock HTTP/1 gives headers 30 s to come.
+    // Given a timer, HTTP/1 waits at most 30 s for the headers.
     protocols.http1().timer(TokioTimer::new());
     protocols
         .http2()

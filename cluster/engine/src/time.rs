@@ -1,18 +1,18 @@
 //! The node's side of shared time.
 //!
-//! Each node keeps a map from its raw monotonic clock to shared time. The leader's map is the
-//! reference: it runs on untouched, at one rate. Followers bring theirs to it, by slewing, so that any of them
-//! can go on as the leader without a jump. What is here:
+//! Each node keeps a map from its raw monotonic clock to shared time. The leader's map is the reference, and runs at a constant
+//! rate without corrections. Followers slew their maps towards it, so that any of them can take over as the leader without a
+//! jump.
 //!
-//! - [`clock`]: the node's map, and who may change it when
+//! - [`clock`]: the node's map, and the rules for changing it
 //! - [`saved`]: the map on disk, for the next start
-//! - [`follow`]: the task that asks the leader, and brings a follower's map to the leader's
+//! - [`follow`]: the task that probes the leader and disciplines a follower's map
 //! - [`leadership`]: the task that opens each leadership with a `ClockEpoch`
-//! - [`leadership_log`]: what the log says of leaders
+//! - [`leadership_log`]: log lines about changes of leader
 //! - [`outage`]: how rooms resume after a long time without a leader
-//! - [`saver`]: the task that saves the map, and sees the machine sleep
-//! - [`awake`]: whether the machine slept
-//! - [`voters`]: what other nodes say, for a leader that can't continue its own clock
+//! - [`saver`]: the task that saves the map and checks for a suspend
+//! - [`awake`]: the detection of a suspend
+//! - [`voters`]: readings of the voters' clocks, for a leader that cannot continue its own
 
 pub mod awake;
 pub mod clock;

@@ -8,14 +8,14 @@ use http_body::{Frame, SizeHint};
 
 use super::visit::Open;
 
-/// An answer, under way until it is dropped.
+/// A response body. Its request counts as in progress until the body is dropped.
 pub struct Answer {
     body: Body,
     _open: Open,
 }
 
 impl Answer {
-    /// This body, which holds `open` until then.
+    /// Wraps `body` so that it holds `open` until it is dropped.
     pub fn holding(body: Body, open: Open) -> Body {
         Body::new(Self { body, _open: open })
     }

@@ -1,4 +1,4 @@
-//! A client's connection: its bytes, as its stay allows.
+//! The byte stream of a connection, subject to the limits of its [`Visit`].
 
 use std::io::{self, Write};
 use std::mem;
@@ -19,34 +19,35 @@ use super::slots::Full;
 use super::tasks::Tasks;
 use super::visit::Visit;
 
-/// So many bytes take less time to copy into one buffer than the kernel takes to gather them.
+/// Up to this size, copying a vectored write into one buffer is faster than letting the kernel gather it.
 const GATHERED_BYTES_MAX: usize = 1024;
 
-/// A connection. Its place is free when it is dropped.
+/// An accepted connection. Dropping it frees its slot.
 pub struct Connection {
     stream: jam_world::Stream,
-    /// Where it comes from.
+    /// The peer's address, or the client's once a PROXY header has been read.
     pub from: SocketAddr,
     frames: Frames,
     visit: Arc<Visit>,
     node: Option<NodeName>,
 }
 
-/// Who is at the other end of a request's connection.
+/// The sender of a request.
 #[derive(Clone)]
 pub struct Caller {
-    /// Where it connects from.
+    /// The sender's address.
     pub from: SocketAddr,
-    /// Runs what is done for it.
+    /// Runs work that is charged to the sender.
     pub tasks: Tasks,
-    /// Its stay.
+    /// The authentication state and the rate limits of the connection.
     pub visit: Arc<Visit>,
-    /// The node whose certificate it has shown.
+    /// The node whose certificate the peer has presented.
     pub node: Option<NodeName>,
 }
 
 impl Caller {
-    /// Who sent a request, if `proxies` may say so. Then it is served by tasks of its own address.
+    /// Returns the original sender of a request, as far as the trusted `proxies` report it. Its tasks are charged to its own
+    /// address.
     pub fn of_request(&self, proxies: &Proxies, headers: &HeaderMap) -> Self {
         let client = proxies.client(self.from.ip(), headers);
         let from = SocketAddr::new(client, self.from.port());
@@ -55,15 +56,15 @@ impl Caller {
 }
 
 impl Connection {
-    /// Of a visit that has begun.
+    /// Wraps a stream that the limiter has registered as `visit`.
     pub fn new(stream: jam_world::Stream, from: SocketAddr, visit: Arc<Visit>) -> Self {
         Self { stream, from, frames: Frames::new(), visit, node: None }
     }
 
-    /// Has the other end speak TLS.
+    /// Performs the server's side of the TLS handshake.
     ///
     /// # Errors
-    /// It does not, or shows no certificate that counts here.
+    /// The peer does not speak TLS, or presents no acceptable certificate.
     pub async fn shake_hands(mut self, tls: &Acceptor) -> io::Result<Self> {
         let stream = mem::replace(&mut self.stream, Box::new(empty()));
         let accepted = tls.accept(stream).await?;
@@ -71,10 +72,10 @@ impl Connection {
         Ok(self)
     }
 
-    /// Has a proxy say for whom it opened the connection.
+    /// Reads the PROXY protocol header, if there is one, and takes the client's address from it.
     ///
     /// # Errors
-    /// What it says can't be read, or its client has too many connections.
+    /// The header is invalid, or the client has too many connections.
     pub async fn hear_proxy(mut self) -> io::Result<Self> {
         let stream = mem::replace(&mut self.stream, Box::new(empty()));
         let (stream, client) = proxy_header::read(stream).await?;
@@ -87,7 +88,7 @@ impl Connection {
         Ok(self)
     }
 
-    /// Who is at the other end, for whom `tasks` run.
+    /// Returns the peer as a [`Caller`] whose work runs in `tasks`.
     pub fn caller(&self, tasks: Tasks) -> Caller {
         Caller { from: self.from, tasks, visit: self.visit.clone(), node: self.node.clone() }
     }
@@ -161,7 +162,7 @@ impl AsyncWrite for Connection {
         self.stream.is_write_vectored()
     }
 
-    // By TLS these write, too.
+    // With TLS, flushing and shutting down also write.
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         if !self.visit.may_write(context) {
             return Poll::Ready(Err(cut()));

@@ -1,21 +1,22 @@
-//! File descriptors: each connection takes one.
+//! Reserves file descriptors, of which each connection needs one.
 
 use jam_world::system::{open_files_limit, raise_open_files_limit, reserve_open_files};
 
 use super::slots::{NODES_MAX, STRANGERS_MAX};
 
-/// Descriptors besides those of clients: other incoming connections, and then outgoing ones and files.
+/// The descriptors needed besides those of clients: for other incoming connections, plus 1,024 for outgoing ones and files.
 const OVERHEAD: u64 = (STRANGERS_MAX + NODES_MAX + 1024) as u64;
-/// Twice the places of a door. The kernel takes 8 bytes for each.
+/// About twice the number of a port's connection slots. The kernel uses 8 bytes for each.
 const RESERVED: u64 = 16_384;
 
-/// Makes room for all connections. To be called before the process has a second thread.
+/// Reserves descriptors for all connections. Call it before the process starts a second thread.
 ///
-/// The usual soft limit is made for programs that use select(2), so it is raised. The kernel's table is enlarged as well. Linux does that
-/// whenever it is full, and a process with threads waits for an RCU grace period each time (`expand_fdtable` in `fs/file.c`): a crowd of
-/// newcomers would hold up the thread that serves everybody.
+/// It raises the soft limit, whose usual value is meant for programs that use select(2). It also enlarges the kernel's
+/// descriptor table. Linux would otherwise do that whenever the table is full, and a multithreaded process waits for an RCU
+/// grace period each time (`expand_fdtable` in `fs/file.c`). A burst of new connections would then stall the thread that serves
+/// all clients.
 pub fn reserve_descriptors() {
-    // If either fails the node works all the same, and says so when it can't accept a connection.
+    // The node still works if either call fails, and logs it when it cannot accept a connection.
     raise_open_files_limit();
     reserve_open_files(open_files_limit().map_or(RESERVED, |most| most.min(RESERVED)));
 }

@@ -1,4 +1,4 @@
-//! Where connections come in: the book of its places, for all who look at it.
+//! Admits new connections to a port. It limits the accept rate, and shares the table of [`Slots`] among the connections.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,12 +12,12 @@ use super::proxies::Proxies;
 use super::slots::{Full, Slot, Slots, Who};
 use super::visit::{End, Visit};
 
-/// So many connections are accepted at once, and then one each so often. To begin one takes a quarter of a millisecond of the thread that
-/// serves all the others: whoever opens a thousand may not hold them up for all that in one piece.
+/// The burst and the sustained rate of accepted connections. Setting one up takes a quarter of a millisecond on the thread that
+/// serves all the others, so a client that opens a thousand must not get that time all at once.
 const ARRIVALS_BURST: u32 = 32;
 const ARRIVAL_EVERY: Duration = Duration::from_millis(1);
 
-/// A door.
+/// Limits the connections of one port.
 pub struct Door {
     slots: Mutex<Slots<Arc<Visit>>>,
     arrivals: Mutex<Bucket>,
@@ -25,7 +25,7 @@ pub struct Door {
 }
 
 impl Door {
-    /// With nobody in. `strangers_per_address` and `proxies`: as [`Slots::new`] has them.
+    /// Creates a limiter without connections. See [`Slots::new`] for the arguments.
     pub fn new(strangers_per_address: Option<usize>, proxies: Proxies) -> Self {
         let arrivals = Bucket::new(ARRIVALS_BURST, ARRIVAL_EVERY, Instant::now());
         let slots = Slots::new(strangers_per_address, proxies);
@@ -36,7 +36,7 @@ impl Door {
         self.slots().clients_max = clients_max;
     }
 
-    /// Returns when one more may come.
+    /// Waits until another connection may be accepted.
     pub async fn room(&self) {
         loop {
             let now = Instant::now();
@@ -51,10 +51,10 @@ impl Door {
         }
     }
 
-    /// One comes.
+    /// Registers a new connection as unauthenticated, and evicts another one if that is necessary.
     ///
     /// # Errors
-    /// Its address has its share.
+    /// The address has reached its limit of unauthenticated connections.
     pub fn arrive(self: &Arc<Self>, from: SocketAddr) -> Result<Arc<Visit>, Full> {
         let now = Instant::now();
         self.arrivals().reserve(1, now);
@@ -68,10 +68,10 @@ impl Door {
         Ok(visit)
     }
 
-    /// If there is no room for `from`, closes the unauthenticated connection that has been idle longest. Those that were served go
-    /// first: a browser repeats a request that fails on a reused connection, but not on a new one.
+    /// If there is no slot for `from`, closes the unauthenticated connection that has been idle longest. Those that were served
+    /// are evicted first, because a browser retries a request that fails on a reused connection, but not on a new one.
     pub(super) fn evict_idle(&self, from: SocketAddr, now: Instant) {
-        // A visit locks the slots while it holds its own lock, so they are unlocked before any visit is asked.
+        // A visit locks the slots while it holds its own lock, so the slots must be unlocked before any visit is called.
         let crowding = self.slots().crowding(from);
         let idle = crowding.iter().filter_map(|visit| Some((visit.idle_since(now)?, visit)));
         if let Some((_, visit)) = idle.min_by_key(|(since, visit)| (!visit.has_asked(), *since)) {
@@ -79,19 +79,19 @@ impl Door {
         }
     }
 
-    /// As [`Slots::comes_from`].
+    /// See [`Slots::set_client_address`].
     pub(super) fn comes_from(&self, slot: &Slot, from: SocketAddr) -> Result<(), Full> {
         self.slots().comes_from(slot, from)
     }
 
-    /// As [`Slots::admit`]; answers with what it is then.
+    /// Calls [`Slots::admit`], and returns the resulting class of the connection.
     pub(super) fn admit(&self, slot: &mut Slot, who: Who) -> Result<Who, Full> {
         let admitted = self.slots().admit(slot, who);
         self.left.notify_one();
         admitted.map(|()| slot.who())
     }
 
-    /// It has gone.
+    /// Frees the slot of a closed or evicted connection.
     pub(super) fn leave(&self, slot: &Slot) {
         self.slots().leave(slot);
         self.left.notify_one();

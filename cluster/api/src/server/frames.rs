@@ -1,42 +1,42 @@
-//! What the bytes of a connection are, as far as it matters here: the headers of HTTP/2's frames (RFC 9113, 4.1).
+//! Finds the headers of HTTP/2 frames (RFC 9113, 4.1) in the bytes of a connection, to limit the rate of frames.
 //!
-//! A frame takes its reader a microsecond, whatever is in it, and many are nine bytes long: a line carries a million of
-//! them in a second. So each one has a price. What carries a client's data is free or nearly so; all else is dear, and
-//! no client needs much of it.
+//! Reading a frame takes a microsecond whatever it holds. Many frames are only nine bytes long, so a link can deliver a million
+//! per second. Each frame therefore has a cost. Frames that carry data are free or cheap. All others are expensive, since no
+//! client needs many of them.
 
 /// What every HTTP/2 connection begins with (RFC 9113, 3.4).
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const HEAD_BYTES: usize = 9;
 const DATA: u8 = 0;
-/// Data in frames of this size takes a line longer to carry than a node to read.
+/// Data frames of at least this size are free, because the network takes longer to carry them than a node takes to read them.
 const DATA_BYTES_FREE: u32 = 1024;
-/// Of a frame that carries no data.
+/// The cost of any frame other than DATA.
 const CONTROL_PRICE: u32 = 8;
-/// Of a frame with little data.
+/// The cost of a small DATA frame.
 const SMALL_DATA_PRICE: u32 = 1;
-/// Of a frame of data with none in it.
+/// The cost of an empty DATA frame.
 const EMPTY_DATA_PRICE: u32 = CONTROL_PRICE;
 
-/// Where in the bytes of a connection it is.
+/// The parser's position in the byte stream.
 #[derive(Clone, Copy, Debug)]
 pub enum Frames {
-    /// So much of the preface was there.
+    /// This many bytes of the preface have matched.
     Preface(usize),
-    /// So much of a frame's header was there.
+    /// This many bytes of a frame header have been read.
     Head([u8; HEAD_BYTES], usize),
-    /// So much of a frame's payload is to come.
+    /// This many bytes of a frame's payload remain.
     Payload(u32),
-    /// It is no HTTP/2.
+    /// The connection does not speak HTTP/2.
     Other,
 }
 
 impl Frames {
-    /// At the beginning of a connection.
+    /// Creates a parser for a new connection.
     pub fn new() -> Self {
         Self::Preface(0)
     }
 
-    /// The price of the frames that begin in these bytes. A frame is counted when its header is complete.
+    /// Consumes `bytes`, and returns the cost of the frames whose headers end in them.
     pub fn price(&mut self, mut bytes: &[u8]) -> u32 {
         let mut price = 0;
         while !bytes.is_empty() {
@@ -67,7 +67,7 @@ impl Frames {
                 }
                 Self::Payload(left) => {
                     let used = bytes.len().min(*left as usize);
-                    // No more than `left`, which is 32 bits.
+                    // `used` is at most `left`, so it fits into 32 bits.
                     let left = *left - used as u32;
                     *self = Self::after(left);
                     used
@@ -100,7 +100,7 @@ mod tests {
     fn frame(kind: u8, length: u32) -> Vec<u8> {
         let mut frame = length.to_be_bytes()[1..].to_vec();
         frame.extend([kind, 0, 0, 0, 0, 1]);
-        // Looks like the headers of many frames.
+        // The payload looks like many frame headers.
         frame.extend(vec![0; length as usize]);
         frame
     }

@@ -1,4 +1,4 @@
-//! Which proxies are believed, and for whom they speak.
+//! Trusted proxies, and the client addresses that they report.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::str::FromStr;
@@ -6,24 +6,24 @@ use std::str::FromStr;
 use http::HeaderMap;
 use ipnet::IpNet;
 
-/// The header to whose end a proxy adds where a request came from.
+/// The header to which each proxy appends the address that it received the request from.
 const FORWARDED_FOR: &str = "x-forwarded-for";
-/// Of clients whose proxy gives no address that can be read: together they count as one.
+/// Stands for all clients whose proxy reports no valid address. Together they count as one client.
 pub(super) const UNKNOWN: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 
-/// The addresses of proxies that are believed when they say for whom they speak.
+/// The networks of the proxies that are trusted to report a client's address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Proxies(Vec<IpNet>);
 
 impl Proxies {
-    /// Whether the one at this address is believed.
+    /// Whether `address` belongs to a trusted proxy.
     pub fn trusts(&self, address: IpAddr) -> bool {
         let address = address.to_canonical();
         self.0.iter().any(|network| network.contains(&address))
     }
 
-    /// Where a request comes from that came over a connection from `from`: the last hop that is no proxy of ours. What stands before that
-    /// one was said by somebody whom nobody has to believe.
+    /// Returns the client address of a request that arrived from `from`: the last hop that is not a trusted proxy. Earlier hops
+    /// are ignored, because an untrusted party reported them.
     pub fn client(&self, from: IpAddr, headers: &HeaderMap) -> IpAddr {
         let lines = headers.get_all(FORWARDED_FOR).iter().rev();
         let mut hops = lines.flat_map(|line| line.to_str().unwrap_or_default().rsplit(','));
@@ -32,7 +32,7 @@ impl Proxies {
             client = match hops.next().map(address) {
                 Some(Some(hop)) => hop,
                 Some(None) => return UNKNOWN,
-                // A proxy asks for itself.
+                // The request is the proxy's own.
                 None => return client,
             };
         }
@@ -40,7 +40,7 @@ impl Proxies {
     }
 }
 
-/// That of a hop, which may have a port.
+/// Parses the address of a hop, which may include a port.
 fn address(hop: &str) -> Option<IpAddr> {
     let hop = hop.trim();
     let with_port = || hop.parse().ok().map(|address: SocketAddr| address.ip());
@@ -73,16 +73,16 @@ mod tests {
     fn only_what_a_trusted_proxy_says_is_believed() {
         let proxies: Proxies = "10.0.0.0/24, 127.0.0.1,2001:db8::/64".parse().expect("networks");
         for (from, lines, client) in [
-            // Not a proxy of ours, whatever it says.
+            // The header of an untrusted peer is ignored.
             ("192.0.2.1", &[][..], "192.0.2.1"),
             ("192.0.2.1", &["198.51.100.7"], "192.0.2.1"),
             ("::1", &["198.51.100.7"], "::1"),
-            // It asks for itself.
+            // The peer is a trusted proxy. The first two requests are its own.
             ("127.0.0.1", &[], "127.0.0.1"),
             ("127.0.0.1", &["127.0.0.1"], "127.0.0.1"),
             ("127.0.0.1", &["198.51.100.7"], "198.51.100.7"),
             ("::ffff:127.0.0.1", &["198.51.100.7"], "198.51.100.7"),
-            // The client has made up what stands before its own address.
+            // The client has forged the hops before its own address.
             ("127.0.0.1", &["127.0.0.1, 198.51.100.7"], "198.51.100.7"),
             ("127.0.0.1", &["127.0.0.1", "10.0.0.1,198.51.100.7"], "198.51.100.7"),
             // A proxy behind another one.

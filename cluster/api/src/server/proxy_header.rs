@@ -1,4 +1,4 @@
-//! What a proxy may say where a connection begins: for whom it opened it (PROXY protocol, version 2).
+//! Reads the PROXY protocol header (version 2), in which a proxy names the client at the start of a connection.
 
 use std::io::{self, Cursor};
 use std::net::SocketAddr;
@@ -9,17 +9,18 @@ use tokio::io::{AsyncReadExt, join, split};
 
 use super::proxies::UNKNOWN;
 
-/// The first byte. HTTP begins with a letter, and TLS with 22.
+/// The first byte of the header. HTTP begins with a letter, and TLS with 22.
 const FIRST: u8 = b'\r';
-/// The part that has a fixed length. Its last two bytes are the length of the rest.
+/// The length of the header's fixed part, whose last two bytes give the length of the rest.
 const FIXED_BYTES: usize = 16;
-/// Where the command is, in the low half of the byte.
+/// The offset of the byte whose low four bits hold the command.
 const COMMAND_AT: usize = 12;
-/// The one by which a proxy says that it connects for itself.
+/// The command for a connection that the proxy makes on its own behalf.
 const LOCAL: u8 = 0;
 
-/// Reads that, if it is there. Answers with the rest of the connection, and whom it is for; `None`: the proxy did not say, or asks for
-/// itself. A client without an IP address is unknown: as `None`, it could say by HTTP that it is somebody else.
+/// Reads the header, if there is one. Returns the rest of the stream and the client's address, which is `None` if there is no
+/// header or the connection is the proxy's own. A client without an IP address gets [`UNKNOWN`], because with `None` it could
+/// claim another address in an HTTP header.
 pub async fn read(mut stream: Stream) -> io::Result<(Stream, Option<SocketAddr>)> {
     let first = stream.read_u8().await?;
     if first != FIRST {
@@ -48,7 +49,7 @@ mod tests {
 
     use super::*;
 
-    /// Whom a connection with these bytes is for, and what is left of them.
+    /// Returns the client address that `bytes` name, and the bytes after the header.
     async fn heard(bytes: &[u8]) -> io::Result<(Option<SocketAddr>, Vec<u8>)> {
         let (mut there, here) = tokio::io::duplex(bytes.len());
         there.write_all(bytes).await?;
@@ -76,7 +77,7 @@ mod tests {
             let (heard, rest) = heard(&all).await.expect("a header");
             assert_eq!((heard, &rest[..]), (Some(client), &b"GET / HTTP/1.1"[..]));
         }
-        // By itself, as for a check of whether the node is there.
+        // The proxy's own connection, such as a health check.
         let (client, rest) = heard(b"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0x").await.expect("a header");
         assert_eq!((client, &rest[..]), (None, &b"x"[..]));
         // For a client that has no IP address.

@@ -1,7 +1,6 @@
-//! Who has a place at a door, and who makes room. Pure: it is told what time it is.
+//! The connection slots of a port, and the choice of which connection to evict. The caller supplies the time.
 //!
-//! There are places for strangers, who have not shown yet that they may come in, for clients, who have, and for nodes. None of
-//! them can take the places of the others.
+//! Unauthenticated connections, clients and nodes have separate pools, so that no class can take the slots of another.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -14,44 +13,44 @@ use tokio::time::Instant;
 
 use super::proxies::Proxies;
 
-/// Of strangers. Each of them goes within seconds, one way or the other.
+/// The maximum number of unauthenticated connections on a port. Each of them authenticates or is closed within seconds.
 pub const STRANGERS_MAX: usize = 1024;
-/// Of clients, unless `--max-connections` overrides it.
+/// The maximum number of client connections, unless `--max-connections` overrides it.
 pub const CLIENTS_MAX: usize = 6912;
-/// Of nodes. Each has about six to each other one.
+/// The maximum number of connections from nodes. Each node has about six to every other one.
 pub(super) const NODES_MAX: usize = 1024;
-/// An address with more unauthenticated connections is the first to give one up when all slots are taken. It is no limit: a browser
-/// loads the page over six, and a whole party may be behind one address.
+/// An address with more unauthenticated connections than this is the first to lose one when all slots are taken. It is not a
+/// hard limit, because a browser loads the page over six connections, and a whole party may be behind one address.
 pub const STRANGERS_PER_ADDRESS: usize = 256;
 /// How many of the oldest unauthenticated connections are examined for each new one, which bounds the cost of a flood.
 const CANDIDATES_MAX: usize = 128;
-/// A stranger that has been here for so long makes room for a newcomer when there is none.
+/// When all slots are taken, an unauthenticated connection of this age may be evicted for a new one.
 pub(super) const UNDISTURBED: Duration = Duration::from_secs(1);
 
-/// What a connection has shown.
+/// What a connection has authenticated as.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Who {
-    /// Nothing yet.
+    /// It has not authenticated yet.
     Stranger,
-    /// What clients must show.
+    /// It has met the requirements for clients.
     Client,
-    /// What nodes must show.
+    /// It has presented a node's credentials.
     Node,
 }
 
-/// Nobody else may come in.
+/// No slot is available for the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Full;
 
-/// The book of a door. `V` is what a stranger is sent away by.
+/// The table of a port's connection slots. `V` is the handle through which an unauthenticated connection is evicted.
 #[derive(Debug)]
 pub struct Slots<V> {
     per_address: Option<usize>,
     proxies: Proxies,
     next: u64,
-    /// In the order in which they came.
+    /// Keyed by slot number, and so in order of arrival.
     strangers: BTreeMap<u64, Stranger<V>>,
-    /// How many strangers each has.
+    /// The number of unauthenticated connections of each address prefix.
     prefixes: BTreeMap<Prefix, usize>,
     clients: usize,
     pub(super) clients_max: usize,
@@ -65,7 +64,7 @@ struct Stranger<V> {
     visit: V,
 }
 
-/// A place in the book.
+/// One connection's entry in [`Slots`].
 #[derive(Debug, PartialEq, Eq)]
 pub struct Slot {
     number: u64,
@@ -73,15 +72,15 @@ pub struct Slot {
 }
 
 impl Slot {
-    /// What it was admitted as.
+    /// Returns the class that the connection was admitted as.
     pub fn who(&self) -> Who {
         self.who
     }
 }
 
 impl<V> Slots<V> {
-    /// An empty book. `per_address`: how many strangers one address may have; `None`: as many as there are slots, as `proxies`
-    /// always may.
+    /// Creates an empty table. `per_address` limits the unauthenticated connections of one address. With `None`, an address may
+    /// use all slots, as trusted `proxies` always may.
     pub fn new(per_address: Option<usize>, proxies: Proxies) -> Self {
         Self {
             per_address,
@@ -95,15 +94,15 @@ impl<V> Slots<V> {
         }
     }
 
-    /// When there is room for one more stranger, whose address is not known yet.
+    /// Returns when one more unauthenticated connection can be accepted, whose address is not known yet.
     pub fn room_at(&self, now: Instant) -> Instant {
         self.next_to_go().next().map_or(now, |(_, oldest)| oldest.came + UNDISTURBED)
     }
 
-    /// A stranger comes. Answers with its place, and with who must go for it.
+    /// Registers an unauthenticated connection. Returns its slot, and the connection that was evicted for it, if any.
     ///
     /// # Errors
-    /// Its address has its share of strangers.
+    /// The address has reached its limit of unauthenticated connections.
     pub fn arrive(
         &mut self,
         from: SocketAddr,
@@ -123,10 +122,10 @@ impl<V> Slots<V> {
         Ok((Slot { number, who: Who::Stranger }, goes))
     }
 
-    /// A proxy says that a stranger comes from elsewhere.
+    /// Moves an unauthenticated connection to the client address that a proxy has reported.
     ///
     /// # Errors
-    /// That address has its share of strangers.
+    /// That address has reached its limit of unauthenticated connections.
     pub fn comes_from(&mut self, slot: &Slot, from: SocketAddr) -> Result<(), Full> {
         if !self.strangers.contains_key(&slot.number) {
             return Ok(());
@@ -139,10 +138,10 @@ impl<V> Slots<V> {
         Ok(())
     }
 
-    /// It has shown who it is. A client may turn out to be a node; nobody becomes less than it was.
+    /// Moves a connection to the pool for `who`. A client may turn out to be a node, but no connection is ever demoted.
     ///
     /// # Errors
-    /// There is no place for one more of them.
+    /// That pool is full.
     pub fn admit(&mut self, slot: &mut Slot, who: Who) -> Result<(), Full> {
         match (slot.who, who) {
             (Who::Node, _) | (_, Who::Stranger) | (Who::Client, Who::Client) => return Ok(()),
@@ -156,14 +155,14 @@ impl<V> Slots<V> {
         Ok(())
     }
 
-    /// It has gone.
+    /// Frees the slot of a closed or evicted connection.
     pub fn leave(&mut self, slot: &Slot) {
         self.give_up(slot);
     }
 
     fn give_up(&mut self, slot: &Slot) {
         match slot.who {
-            // Gone already if it made room.
+            // An evicted connection has already been removed.
             Who::Stranger => {
                 if let Some(stranger) = self.strangers.remove(&slot.number) {
                     self.leave_prefix(stranger.prefix);
@@ -174,7 +173,8 @@ impl<V> Slots<V> {
         }
     }
 
-    /// The strangers of which one has to go before `from` can connect: its own if it is at its limit. None if there is room.
+    /// Returns the unauthenticated connections of which one must be evicted before `from` can connect: its own, if it is at its
+    /// limit. The list is empty if a slot is free.
     pub fn crowding(&self, from: SocketAddr) -> Vec<V>
     where
         V: Clone,
@@ -191,7 +191,8 @@ impl<V> Slots<V> {
             .collect()
     }
 
-    /// While all slots are taken: the strangers of the address that is furthest above its share, or else all. The oldest come first.
+    /// While all slots are taken, yields the unauthenticated connections of the address that is furthest above its share, or
+    /// all of them if no address is. The oldest come first.
     fn next_to_go(&self) -> impl Iterator<Item = (&u64, &Stranger<V>)> {
         let is_full = self.strangers.len() >= STRANGERS_MAX;
         let candidates = is_full.then(|| {
@@ -317,7 +318,7 @@ mod tests {
         assert_eq!(slots.room_at(later), now + UNDISTURBED, "nobody is sent away at once");
         let (_, goes) = slots.arrive(ip(2000), 2000, now + UNDISTURBED).expect("a place");
         assert_eq!(goes, Some(1));
-        // The one that made room closes its connection later.
+        // The evicted connection closes later.
         slots.leave(&came[0]);
         assert_eq!(slots.strangers.len(), STRANGERS_MAX);
         slots.leave(&came[1]);

@@ -1,7 +1,7 @@
-//! Where the streams of an HTTP/2 connection run: one in the task of the connection, and each other one in a task of its own.
+//! Runs the streams of an HTTP/2 connection: one in the connection's own task, and each further one in a separate task.
 //!
-//! Most connections have one stream at a time. In a task of its own, its message would wait behind all other tasks before the
-//! connection writes it. With 1,000 watchers, all messages would be made before the first one goes out.
+//! Most connections have one stream at a time. If it had a separate task, each message would wait behind all other tasks before
+//! the connection writes it. With 1,000 watchers, all messages would be built before the first one is sent.
 
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
@@ -16,20 +16,21 @@ use jam_engine::task::abort::endable;
 
 use super::tasks::Tasks;
 
-/// How often a connection and its stream are polled before other tasks have their turn: a request is read, answered and written.
+/// How many times a connection and its stream are polled before the task yields. It suffices to read a request, handle it and
+/// write the response.
 const ROUNDS: usize = 2;
 
-/// Takes the new streams of one connection from hyper, which calls it only while that connection is polled.
+/// Receives the new streams of one connection from hyper, which calls it only while that connection is being polled.
 #[derive(Clone)]
 pub struct Executor {
     tasks: Tasks,
     slot: Arc<Mutex<Slot>>,
 }
 
-/// The place for a stream in the task of the connection.
+/// The slot for the stream that runs in the connection's task.
 enum Slot {
     Free,
-    /// It was not polled yet.
+    /// The stream has not been polled yet.
     New(BoxFuture<'static, ()>),
     Running,
 }
@@ -63,7 +64,7 @@ impl<F: Future<Output = ()> + Send + 'static> hyper::rt::Executor<F> for Executo
     }
 }
 
-/// Polls a connection, and the stream that shares its task. That stream ends when this is dropped.
+/// Polls a connection and the stream that shares its task. Dropping the driver cancels that stream.
 pub struct Driver {
     executor: Executor,
     stream: Option<BoxFuture<'static, ()>>,
@@ -78,19 +79,19 @@ impl Driver {
         Self { executor, stream: None, for_connection: Signal::new(), for_stream: Signal::new() }
     }
 
-    /// What the connection must be made with.
+    /// Returns the executor that the connection must be built with.
     pub fn executor(&self) -> Executor {
         self.executor.clone()
     }
 
-    /// Returns when the connection has ended. It may be called off, and called again.
+    /// Polls the connection until it ends. The future may be cancelled, and the method called again.
     pub async fn drive(&mut self, mut connection: Pin<&mut impl Future>) {
         self.for_connection.waker.wake_by_ref();
         poll_fn(|context| self.poll(connection.as_mut(), context)).await;
     }
 
-    /// As [`Self::drive`], until `end` comes first: then with its output. It is polled only when it is woken itself, and not with each
-    /// message.
+    /// Like [`Self::drive`], but returns the output of `end` if that finishes first. `end` is polled only when it has been
+    /// woken itself, and not for every message.
     pub async fn drive_until<T>(
         &mut self,
         mut connection: Pin<&mut impl Future>,
@@ -112,7 +113,7 @@ impl Driver {
     }
 
     fn poll(&mut self, mut connection: Pin<&mut impl Future>, context: &Context<'_>) -> Poll<()> {
-        // The two wake each other with each message, and the task need not hear of that.
+        // The connection and the stream wake each other for every message, which need not reschedule the task.
         self.for_connection.detach();
         self.for_stream.detach();
         for _ in 0..ROUNDS {
@@ -142,7 +143,7 @@ impl Driver {
     }
 }
 
-/// Says whether one future of a task was woken.
+/// Tracks whether one of a task's futures has been woken.
 struct Signal {
     woken: Arc<Woken>,
     waker: Waker,
@@ -171,17 +172,17 @@ impl Signal {
         Self { waker: woken.clone().into(), woken }
     }
 
-    /// What to poll the future with, if it was woken since the last call.
+    /// Returns the context to poll the future with, if it has been woken since the last call.
     fn take(&self) -> Option<Context<'_>> {
         self.woken.is_set.swap(false, Ordering::AcqRel).then(|| Context::from_waker(&self.waker))
     }
 
-    /// From now on it wakes no task.
+    /// Stops passing wake-ups on to the task.
     fn detach(&self) {
         self.woken.task.take();
     }
 
-    /// It wakes this task: at once, if it was woken meanwhile.
+    /// Passes wake-ups on to `task`, including one that has happened in the meantime.
     fn attach(&self, task: &Waker) {
         self.woken.task.register(task);
         if self.woken.is_set.load(Ordering::Acquire) {

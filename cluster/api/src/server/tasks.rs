@@ -1,9 +1,10 @@
-//! The tasks of a connection, and how much of the processor's time they may take.
+//! Runs the tasks of a connection, and limits their CPU time.
 //!
-//! Each other limit bounds one thing, and dozens of sessions within all of them can still take all the time that the thread has
-//! which serves clients. So each step of a task is timed, and charged to the connection's [`Holder`]s, with what
-//! others do for it elsewhere. Who has used up its share rests between two steps, as long as anybody else has something to do
-//! here. What counts is for how long a step had the processor: on a busy machine it also waits, which is no fault of its own.
+//! Every other limit bounds a single resource, and dozens of sessions that stay within all of them can still saturate the
+//! thread that serves clients. So each step (poll) of a task is timed and charged to the connection's [`Holder`]s, together
+//! with work that is done for it elsewhere. A connection that has used up its share is delayed between steps for as long as
+//! other clients are active. Only CPU time counts: on a busy machine a step also waits for the scheduler, which is not the
+//! client's fault.
 
 mod account;
 mod shares;
@@ -24,36 +25,36 @@ pub use shares::Shares;
 use steps::{Pieces, Task};
 
 impl Shares {
-    /// For the tasks of a connection.
+    /// Returns the task runner for a connection from `from`.
     pub fn tasks(self: &Arc<Self>, from: SocketAddr, visit: Arc<Visit>) -> Tasks {
         let address = self.share(Holder::Address(Prefix::of(from.ip())));
         Tasks(Account::new(self.clone(), vec![address], visit))
     }
 
-    /// For those of a proxy's connection. What they take counts for nobody: each request has tasks of its own,
-    /// [`charged_to`](Tasks::charged_to) its client.
+    /// Returns the task runner for a proxy's connection. Its time is not charged, because each request has its own tasks, which
+    /// are [`charged_to`](Tasks::charged_to) its client.
     pub fn tasks_of_proxy(self: &Arc<Self>, visit: Arc<Visit>) -> Tasks {
         Tasks(Account::new(self.clone(), Vec::new(), visit))
     }
 }
 
-/// Runs the tasks of one connection. Clones run those of the same one. Also an extension of each request that asks for an upgrade, for what
-/// follows on its connection.
+/// Runs the tasks of one connection, and so do its clones. An upgrade request has one in its extensions, to run the protocol
+/// that follows.
 #[derive(Clone)]
 pub struct Tasks(Arc<Account>);
 
 impl Tasks {
-    /// A task that keeps to its share, and can be ended.
+    /// Wraps `work` as a task that stays within the CPU share and can be aborted.
     pub fn task(&self, work: impl Future<Output = ()> + Send + 'static) -> Task {
         self.part(endable(work))
     }
 
-    /// A part of a task that keeps to its own share.
+    /// Wraps `work` so that it stays within this CPU share, whichever task polls it.
     pub fn part<T: 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> Task<T> {
         Task::new(self.0.clone(), work)
     }
 
-    /// This body, whose pieces are made within this share, whichever task takes them.
+    /// Wraps `body` so that its frames are produced within this CPU share, whichever task polls it.
     pub fn body(&self, body: Body) -> Body {
         Body::new(Pieces::new(self.0.clone(), body))
     }
@@ -63,12 +64,13 @@ impl Tasks {
         self.0.log_in(Holder::Device(device), group);
     }
 
-    /// From now on these tasks are charged to a track whose signed URL was shown: a cache speaks for many from one address.
+    /// From now on these tasks are charged to the track whose signed URL was presented, because a cache serves many clients
+    /// from one address.
     pub(crate) fn charge_to_track(&self, track: TrackId) {
         self.0.log_in(Holder::Track(track), || Holder::Caches);
     }
 
-    /// Runs tasks of the same connection that count for another address.
+    /// Returns a runner for the same connection whose time is charged to another address.
     pub fn charged_to(&self, from: SocketAddr) -> Self {
         self.0.shares.tasks(from, self.0.visit.clone())
     }

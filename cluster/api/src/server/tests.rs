@@ -1,4 +1,4 @@
-//! A door with clients at it, in memory, by virtual time.
+//! Tests of the server with in-memory connections and virtual time.
 
 use std::io;
 
@@ -70,7 +70,7 @@ impl Listener for Incoming {
     }
 }
 
-/// A door that is open until this is dropped.
+/// A server that runs until this is dropped.
 struct Open {
     world: World,
     _stop: watch::Sender<bool>,
@@ -81,7 +81,7 @@ impl Open {
         Self::for_address([127, 0, 0, 1])
     }
 
-    /// All connections come from there.
+    /// Starts a server whose connections all come from `from`.
     fn for_address(from: [u8; 4]) -> Self {
         let access = Access { token: Some(TOKEN.to_owned()), ..Access::default() };
         let took = async |request: axum::extract::Request| {
@@ -113,14 +113,14 @@ impl Open {
         channel(&self.world, &address, Options::default())
     }
 
-    /// A connection that has sent these bytes.
+    /// Opens a connection and sends `bytes`.
     async fn raw(&self, bytes: &[u8]) -> Stream {
         let mut stream = self.world.net.dial(String::new()).await.expect("a line");
         stream.write_all(bytes).await.expect("sent");
         stream
     }
 
-    /// One over HTTP/2 that has asked for what only a client gets.
+    /// Opens an HTTP/2 connection and sends an authenticated request for `path`.
     async fn raw_client(&self, path: &str) -> Stream {
         // HPACK (RFC 7541): GET, http, and literals that are not indexed.
         let mut head = vec![0x82, 0x86];
@@ -136,7 +136,7 @@ impl Open {
             }
         }
         let mut bytes = [PREFACE, &frame(SETTINGS, 0, 0, &[])].concat();
-        // The end of its headers and of its stream.
+        // A HEADERS frame with END_HEADERS and END_STREAM.
         bytes.extend(frame(1, 5, 1, &head));
         self.raw(&bytes).await
     }
@@ -150,7 +150,7 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     frame
 }
 
-/// Answers pings, as a client with nothing to ask, until the other end closes; then says which frames came.
+/// Answers pings like an idle client until the server closes the connection. Returns the types of the frames received.
 async fn stay(stream: &mut Stream) -> Vec<u8> {
     let mut kinds = Vec::new();
     let mut head = [0; 9];
@@ -171,7 +171,7 @@ async fn stay(stream: &mut Stream) -> Vec<u8> {
     kinds
 }
 
-/// Asks; a token is shown.
+/// Sends a request with the token.
 async fn ask(
     client: &Channel,
     request: http::request::Builder,
@@ -190,7 +190,7 @@ async fn is_served(client: &Channel) -> bool {
     ask(client, Request::get("http://localhost/readyz"), Body::empty()).await.1 == "ready"
 }
 
-/// The pages, behind who may come in.
+/// Puts the admission check in front of the routes.
 fn guarded(pages: Router, access: &Access) -> Handler {
     // Without a token, a request with `X-Forwarded-For` is served only with `--open-access`.
     let exceptions = Exceptions { open_access: access.token.is_none(), ..Exceptions::default() };
@@ -214,7 +214,7 @@ async fn who_shows_nothing_is_sent_away() {
     ] {
         let began = Instant::now();
         let mut stream = door.raw(held.as_bytes()).await;
-        // An error is an end, too.
+        // An error also means that the connection is closed.
         let _ = stream.read_to_end(&mut Vec::new()).await;
         assert!(began.elapsed() < Duration::from_secs(11), "{held:?}: {:?}", began.elapsed());
     }
@@ -245,7 +245,7 @@ async fn a_client_that_asks_nothing_is_told_to_go() {
     let waits = tokio::spawn(async move { stay(&mut waits).await });
     let client = door.client();
     assert!(is_served(&client).await);
-    // Its connection has been quiet for long, and the next request goes by another one.
+    // The connection is closed as idle, so the next request opens another one.
     tokio::time::sleep(Duration::from_secs(3600)).await;
     assert!(is_served(&client).await);
     assert!(!waits.is_finished(), "what waits for an answer stays");
@@ -263,7 +263,7 @@ async fn unanswered_pings_end_grpc_soon_and_a_download_late() {
         let began = Instant::now();
         let mut stream = door.raw_client("/never").await;
         stream.write_all(&more).await.expect("sent");
-        // An error is an end, too.
+        // An error also means that the connection is closed.
         let _ = stream.read_to_end(&mut Vec::new()).await;
         assert_eq!(began.elapsed().as_secs(), secs);
     }
@@ -283,7 +283,7 @@ async fn a_flood_of_cheap_frames_ends_its_connection() {
         });
         let one = frame(kind, 0, stream, payload);
         let mut sent = 0;
-        // It has its budget, and what comes back in the time that this takes.
+        // The client may send its burst, plus what is refilled in the meantime.
         while sent < 100_000 && write.write_all(&one).await.is_ok() {
             sent += 1;
         }
@@ -301,7 +301,7 @@ async fn a_busy_client_never_meets_the_limits() {
     let client = door.client();
     let upload =
         |bytes: usize| ask(&client, Request::post("http://localhost/bytes"), vec![7; bytes].into());
-    // Songs, and a thousand small requests at once, again and again; all by one connection.
+    // Upload songs while sending a thousand small requests at a time, all over one connection.
     let songs = join_all((0..8).map(|_| upload(8 << 20)));
     let small = async {
         for _ in 0..20 {
@@ -325,7 +325,7 @@ async fn a_connection_has_so_many_requests_in_a_second() {
     for _ in 0..60 {
         assert!(join_all((0..400).map(|_| is_served(&client))).await.into_iter().all(|ok| ok));
     }
-    // 24,000 of them, of which 4,000 are free.
+    // The burst covers 4,000 of the 24,000 requests.
     let took = began.elapsed();
     assert!((9..=11).contains(&took.as_secs()), "{took:?}");
 }

@@ -1,4 +1,4 @@
-//! One connection's stay: what it has shown, what it may still do, and when it must go.
+//! The state of one connection: what it has authenticated as, its rate limits, and when it has to close.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,96 +15,98 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::door::Door;
 use super::slots::{Full, Slot, UNDISTURBED, Who};
 
-/// A stranger must have shown by then that it may come in.
+/// A connection must authenticate within this time.
 const STRANGER_TIMEOUT: Duration = Duration::from_secs(10);
-/// A client that asks nothing for so long may connect again when it does.
+/// A client's connection is closed after this long without a request. The client can reconnect when it needs to.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long an evicted connection may wait for its turn to close in an orderly way.
 pub(super) const EVICTION_TIMEOUT: Duration = Duration::from_secs(1);
-/// A stranger sends some headers, and what it had on the way of a body when it was refused: HTTP/2's window, which is 1 MiB.
+/// The most that an unauthenticated connection may send. It covers some headers, plus the part of a body that was in flight
+/// when the request was refused: one HTTP/2 window of 1 MiB.
 const STRANGER_BYTES_MAX: usize = 2 << 20;
 
-/// The budget for frames grows by one in this time: 16,000 in a second. Prices are in `frames.rs`.
+/// The frame budget gains one unit in this time, or 16,000 per second. `frames.rs` defines what frames cost.
 const FRAME_EVERY: Duration = Duration::from_nanos(62_500);
-/// 500 frames without data; a client begins with five or six.
+/// Allows 500 control frames. A client begins with five or six.
 const STRANGER_FRAMES_BURST: u32 = 4_000;
-/// 8,000 frames without data: a client that gives up 512 streams sends as many.
+/// Allows 8,000 control frames. A client that cancels 512 streams sends that many.
 const FRAMES_BURST: u32 = 64_000;
-/// What a request adds to the budget: its headers, its end, a reset and the windows for its answer, twice over.
+/// What a request adds to the frame budget: twice the cost of its headers, its end, a reset and the window updates for its
+/// response.
 const FRAMES_PER_REQUEST: u32 = 64;
-/// So many bytes of answers add one to the budget, so a window for each 4 KiB is free. Frames are of 16 KiB, and a careless client
-/// sends two windows for each.
+/// This many response bytes add one unit to the frame budget, so one window update per 4 KiB is free. Frames hold 16 KiB, and a
+/// careless client sends two updates for each.
 const ANSWER_BYTES_PER_FRAME: usize = 512;
-/// On a connection that was upgraded, so many bytes cost as much as a small frame of data: 256 KB in a second, and 1 MB at once. What they
-/// mean is not known here. WebSocket's frames have six bytes or more (RFC 6455, 5.2).
+/// On an upgraded connection, this many bytes cost as much as a small DATA frame, which allows 256 KB per second and a burst of
+/// 1 MB. The protocol is not parsed here. A WebSocket frame has at least six bytes (RFC 6455, 5.2).
 const UPGRADED_BYTES_PER_FRAME: usize = 16;
 
-/// A client's requests: 2,000 in a second. The benchmark's busiest connection makes a few hundred.
+/// A client's connection may make 2,000 requests per second. The benchmark's busiest connection makes a few hundred.
 const REQUEST_EVERY: Duration = Duration::from_micros(500);
 const REQUESTS_BURST: u32 = 4_000;
-/// So many bytes of an answer in one write earn a request. Whoever fetches sound is bounded by its share of the thread.
+/// This many response bytes in one write earn a request. A client that fetches audio is limited by its CPU share instead.
 const ANSWER_BYTES_PER_REQUEST: usize = 16 << 10;
-/// A stranger has nothing to ask but whether the node is ready.
+/// An unauthenticated connection only needs to ask whether the node is ready.
 const STRANGER_REQUEST_EVERY: Duration = Duration::from_millis(50);
 const STRANGER_REQUESTS_BURST: u32 = 32;
 
-/// Why a connection must go.
+/// Why a connection is closed. The names of the variants appear in the debug log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
-    /// It has gone by itself.
+    /// It has already closed.
     Gone,
-    /// It did not show in time that it may come in.
+    /// It did not authenticate in time.
     Late,
-    /// It makes room for a newcomer.
+    /// It was evicted for a new connection.
     MakesRoom,
-    /// Nothing was asked for long.
+    /// It has been idle for too long.
     Idle,
-    /// It sent more frames than anybody needs.
+    /// It exceeded its frame budget.
     Frames,
-    /// It sent much before it had shown that it may come in.
+    /// It sent too many bytes before authenticating.
     Bytes,
-    /// There is no place for one more of its kind.
+    /// No slot is free for its class.
     Full,
 }
 
 impl End {
-    /// How long what is under way may take to end.
+    /// How long requests in progress may take to finish.
     pub fn grace(self) -> Duration {
         match self {
             Self::Idle => Duration::from_secs(5),
             Self::Full => Duration::from_secs(1),
-            // For the last words.
+            // This is enough to send a GOAWAY.
             _ => Duration::from_millis(100),
         }
     }
 
-    /// Nothing more is read of it.
+    /// Whether the server stops reading from the connection.
     fn is_deaf(self) -> bool {
         matches!(self, Self::Frames | Self::Bytes)
     }
 }
 
-/// A connection's stay.
+/// The authentication state, rate limits and timeouts of one connection, shared by all tasks that serve it.
 pub struct Visit {
-    /// The access token that it has shown last.
+    /// The last access token that the connection has presented.
     pub last_token: LastToken,
     door: Arc<Door>,
     state: Mutex<State>,
     changed: Notify,
     evicted: Notify,
-    /// Of whoever reads from the connection.
+    /// Wakes the task that reads from the connection.
     reader: AtomicWaker,
-    /// Of whoever writes to it.
+    /// Wakes the task that writes to the connection.
     writer: AtomicWaker,
     is_cut: AtomicBool,
 }
 
 struct State {
-    /// Until it has gone.
+    /// `None` once the connection has been closed or evicted.
     slot: Option<Slot>,
     came: Instant,
     who: Who,
-    /// Requests whose answers are under way.
+    /// The number of requests whose responses are in progress.
     open: usize,
     has_asked: bool,
     is_upgraded: bool,
@@ -116,7 +118,7 @@ struct State {
 }
 
 impl Visit {
-    /// Begins as a stranger's, whose place is given with [`Visit::takes`].
+    /// Creates the state of an unauthenticated connection. The caller assigns its slot with [`Visit::set_slot`].
     pub(super) fn new(door: Arc<Door>, now: Instant) -> Self {
         let state = State {
             slot: None,
@@ -143,15 +145,15 @@ impl Visit {
         }
     }
 
-    /// Its place.
+    /// Assigns the connection's slot.
     pub(super) fn takes(&self, slot: Slot) {
         self.state().slot = Some(slot);
     }
 
-    /// A proxy says where it comes from.
+    /// Sets the client address that a proxy has reported.
     ///
     /// # Errors
-    /// That address has its share of strangers.
+    /// That address has reached its limit of unauthenticated connections.
     pub(super) fn comes_from(&self, from: SocketAddr) -> Result<(), Full> {
         self.door.evict_idle(from, Instant::now());
         match &self.state().slot {
@@ -160,11 +162,11 @@ impl Visit {
         }
     }
 
-    /// A request came, and showed `who` asks. Answers with what to hold while its answer is under way, and how long it must wait
-    /// for its turn.
+    /// Counts a request that has authenticated as `who`, and that weighs as much as `cost` ordinary ones. Returns a guard to
+    /// hold while the response is in progress, and how long the request must wait for the rate limit.
     ///
     /// # Errors
-    /// There is no place for one more connection of this kind.
+    /// No slot is free for a connection of this class.
     pub fn enter(self: &Arc<Self>, who: Who, price: u32) -> Result<(Open, Duration), Full> {
         let now = Instant::now();
         let state = &mut *self.state();
@@ -198,7 +200,8 @@ impl Visit {
         Ok((Open(self.clone()), wait))
     }
 
-    /// Since when it has been idle, if it may be closed for another connection. It gets a moment for its first request or hello.
+    /// Returns since when the connection has been idle, if it may be evicted. A new one gets a moment for its first request or
+    /// hello.
     pub(super) fn idle_since(&self, now: Instant) -> Option<Instant> {
         let state = self.state();
         let is_served = state.has_asked && !state.is_upgraded;
@@ -206,12 +209,12 @@ impl Visit {
         is_idle.then_some(state.quiet_since)
     }
 
-    /// Whether a request has come.
+    /// Whether the connection has made a request.
     pub(super) fn has_asked(&self) -> bool {
         self.state().has_asked
     }
 
-    /// Frees its slot and ends it, unless it has authenticated meanwhile.
+    /// Frees the slot and closes the connection, unless it has authenticated in the meantime.
     pub(super) fn evict(&self) {
         let state = &mut *self.state();
         if let Some(slot) = state.slot.take_if(|slot| slot.who() == Who::Stranger) {
@@ -220,12 +223,12 @@ impl Visit {
         }
     }
 
-    /// Whether it has shown that it is another node's.
+    /// Whether the peer has authenticated as a node.
     pub(super) fn is_node(&self) -> bool {
         self.state().who == Who::Node
     }
 
-    /// Bytes came, with frames of this price.
+    /// Counts received bytes, whose frames have the given cost.
     pub(super) fn read(&self, bytes: usize, price: u32) {
         let state = &mut *self.state();
         if state.who == Who::Node {
@@ -238,7 +241,7 @@ impl Visit {
             }
         }
         let price = match state.is_upgraded {
-            // No read is larger than what a `u32` holds times this.
+            // No read is large enough for the quotient to overflow a `u32`.
             true => bytes.div_ceil(UPGRADED_BYTES_PER_FRAME) as u32,
             false => price,
         };
@@ -254,17 +257,17 @@ impl Visit {
         }
     }
 
-    /// HTTP has ended on the connection, and what follows is another protocol's. It must be heard of now and then, as a client must ask
-    /// something.
+    /// Notes that the connection has switched from HTTP to another protocol. Received bytes now reset the idle timeout, as
+    /// requests did.
     pub(super) fn upgrade(&self) {
         let state = &mut *self.state();
         state.is_upgraded = true;
         state.quiet_since = Instant::now();
     }
 
-    /// Bytes went.
+    /// Counts sent bytes, which replenish a client's budgets.
     pub(super) fn wrote(&self, bytes: usize) {
-        // No write is larger than what a `u32` holds times this.
+        // No write is large enough for the quotient to overflow a `u32`.
         let earned = (bytes / ANSWER_BYTES_PER_FRAME) as u32;
         if earned > 0 {
             let state = &mut *self.state();
@@ -276,7 +279,7 @@ impl Visit {
         }
     }
 
-    /// Returns when the connection must go, or has gone.
+    /// Waits until the connection has to close or has closed, and returns the reason.
     pub(super) async fn ended(&self) -> End {
         loop {
             let now = Instant::now();
@@ -294,13 +297,13 @@ impl Visit {
         }
     }
 
-    /// Returns when an evicted connection has had its time to close.
+    /// Waits until the connection has been evicted and its time to close has run out.
     pub(super) async fn overdue(&self) {
         self.evicted.notified().await;
         sleep(EVICTION_TIMEOUT).await;
     }
 
-    /// It must go.
+    /// Asks the connection to close.
     pub(super) fn end(&self, end: End) {
         self.set_end(&mut self.state(), end);
     }
@@ -315,7 +318,7 @@ impl Visit {
         }
     }
 
-    /// The connection is closed: its place is free.
+    /// Notes that the connection has closed, and frees its slot.
     pub(super) fn leave(&self) {
         let state = &mut *self.state();
         if let Some(slot) = state.slot.take() {
@@ -325,14 +328,15 @@ impl Visit {
         self.changed.notify_one();
     }
 
-    /// Whoever serves the connection finds that it is broken.
+    /// Makes all pending and future reads and writes fail.
     pub(super) fn cut(&self) {
         self.is_cut.store(true, Ordering::Release);
         self.reader.wake();
         self.writer.wake();
     }
 
-    /// Whether to go on reading: ready with whether the connection is cut; pending for good if nothing more is read of it.
+    /// Returns whether reading may continue, which is false after an abort. If the server has stopped reading from the
+    /// connection, stays pending until it is aborted.
     pub(super) fn poll_open(&self, context: &Context<'_>) -> Poll<bool> {
         self.reader.register(context.waker());
         if self.is_cut() {
@@ -344,7 +348,7 @@ impl Visit {
         }
     }
 
-    /// Whether to go on writing. Whoever waits for that is woken when the connection is cut.
+    /// Returns whether writing may continue, and arranges for the task to be woken by an abort.
     pub(super) fn may_write(&self, context: &Context<'_>) -> bool {
         self.writer.register(context.waker());
         !self.is_cut()
@@ -360,7 +364,7 @@ impl Visit {
 }
 
 impl State {
-    /// When to look again, or why it must go now.
+    /// Returns when to check the timeouts again, or why the connection has to close now.
     fn due(&self, now: Instant) -> Result<Instant, End> {
         if let Some(end) = self.end {
             return Err(end);
@@ -368,14 +372,14 @@ impl State {
         let (at, end) = match self.who {
             Who::Stranger => (self.came + STRANGER_TIMEOUT, End::Late),
             Who::Client if self.open == 0 => (self.quiet_since + IDLE_TIMEOUT, End::Idle),
-            // Nobody wakes whoever looks when a request ends, since that is often.
+            // Requests end too often to wake the waiting task each time, so it checks periodically.
             Who::Client | Who::Node => (now + IDLE_TIMEOUT, End::Idle),
         };
         if at > now { Ok(at) } else { Err(end) }
     }
 }
 
-/// A request whose answer is under way.
+/// A guard for a request whose response is in progress.
 pub struct Open(Arc<Visit>);
 
 impl Drop for Open {

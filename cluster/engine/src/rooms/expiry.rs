@@ -1,6 +1,7 @@
-//! Rooms that nobody hears or edits: after a while the leader has the log close them.
+//! The leader closes rooms that nobody has listened to or edited for a while.
 //!
-//! Who listens is not in the log. So the leader marks a room as heard, at most once a day, and the next leader goes on from there.
+//! Presence is not in the log. So the leader marks a room as heard, at most once a day, and the next leader continues from that
+//! mark.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,33 +19,33 @@ use crate::time::leader_jobs::{Job, Leader, Needs};
 use crate::time::presence::Presence;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
-/// Whoever listens for less than this may go unnoticed.
+/// A listener who stays for less than this may go unnoticed.
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Rooms that are looked at, and proposed about, before other work gets its turn.
+/// The number of rooms that are checked, and their proposals awaited, before the job yields.
 const AT_ONCE: usize = 64;
 
 /// When rooms expire.
 #[derive(Clone, Copy, Debug)]
 pub struct Expiry {
     after: Duration,
-    /// A day, unless rooms last for less than a few days.
+    /// How often a room is marked as heard: daily, unless rooms expire within a few days.
     mark_every: Duration,
 }
 
 impl Expiry {
-    /// Rooms expire that were not in use for so long.
+    /// Lets rooms expire that have been unused for `after`.
     pub fn after(after: Duration) -> Self {
         Self { after, mark_every: DAY.min(after / 4) }
     }
 
-    /// In how many seconds a room expires, once half of its time has passed.
+    /// Returns the seconds until a room expires, once half of its time has passed.
     pub fn warning(self, state: &Shard, code: &RoomCode, now: SharedTime) -> Option<u64> {
         let idle = idle_for(state, code, now).filter(|idle| *idle >= self.after / 2)?;
         Some(self.after.saturating_sub(idle).as_secs())
     }
 
-    /// What is to be proposed about a room. `people` says how many listen, if that is known.
+    /// Returns the operation that is due for a room, if any. `people` returns the number of people listening, if that is known.
     fn due(
         self,
         state: &Shard,

@@ -1,4 +1,4 @@
-//! Who is here, for the streams of `Listeners.Watch`: one message per room, encoded once for all of them.
+//! Publishes a room's listeners to the streams of `Listeners.Watch`. Each message is encoded once for all streams of the room.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -28,7 +28,7 @@ struct Feed {
 }
 
 impl HereFeeds {
-    /// The receiver counts as changed once there is a message.
+    /// Subscribes to a room. The receiver is marked as changed as soon as there is a message.
     pub fn subscribe(&self, room: &RoomCode) -> watch::Receiver<Bytes> {
         let mut feeds = self.lock();
         let feed = feeds.entry(room.clone()).or_default();
@@ -39,7 +39,7 @@ impl HereFeeds {
         receiver
     }
 
-    /// The rooms that still have a stream. Forgets the others.
+    /// Returns the rooms that still have a stream, and drops the feeds of the others.
     pub fn rooms(&self) -> Vec<RoomCode> {
         let mut feeds = self.lock();
         feeds.retain(|_, feed| !feed.message.is_closed());

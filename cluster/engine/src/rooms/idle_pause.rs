@@ -1,5 +1,5 @@
-//! Nobody listens any more: after a while the leader pauses the room, so that people who come back
-//! find their music where they left it.
+//! The leader pauses a room that has had no listeners for a while, so that people who come back find their music where they
+//! left it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +46,7 @@ async fn pause(group: &Group, presence: &Presence, room: &RoomCode) {
         shard.room(room).filter(|room| room.is_playing()).map(|room| room.revision().0)
     });
     let Some(revision) = playing else { return presence.forget(room) };
-    // If the room moved on meanwhile, or the leader did, the next look finds what is true then.
+    // If the room or the leader changes in the meantime, the next round decides again.
     let op = Op::PauseUnheard(PauseUnheard { room: room.as_str().to_owned(), revision });
     let proposed = group.propose(op, PAUSE_TIMEOUT).await;
     let room = ShortHash::of_room(room.as_str());

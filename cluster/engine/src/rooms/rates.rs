@@ -1,8 +1,8 @@
-//! How fast each session may send commands to this node.
+//! Limits the rate at which each session may send commands to this node.
 //!
-//! A person sends a few in a second, a script that queues a library some hundreds, and a client that waits for each answer
-//! as many as the log takes one after another. Above all of these is only who sends without waiting. What is refused here
-//! never reached the log.
+//! A person sends a few commands per second, a script that queues a library some hundreds, and a client that waits for each
+//! response as many as the log commits in sequence. Only a client that sends without waiting exceeds the limit. A command that
+//! is refused here never reaches the log.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -14,12 +14,12 @@ use tokio::time::Instant;
 
 use crate::error::api_error::ApiError;
 
-/// A thousand in a second, and two thousand at once.
+/// A thousand commands per second, with a burst of two thousand.
 const COMMANDS: Rate = Rate { every_ns: 1_000_000, burst: 2000 };
-/// So many sessions are kept without a look at which of them still matter.
+/// Up to this many sessions are kept without sweeping.
 const SESSIONS_MIN: usize = 1024;
 
-/// When each session's bucket is full again. One that is full needs no place.
+/// The rate limiter. It stores when each session's bucket will be full again, so a full bucket needs no entry.
 #[derive(Debug)]
 pub struct Rates {
     began: Instant,
@@ -29,7 +29,7 @@ pub struct Rates {
 #[derive(Debug)]
 struct Inner {
     full_ns: BTreeMap<SessionId, i64>,
-    /// With so many sessions, those whose buckets are full are dropped.
+    /// When the map reaches this size, the sessions with full buckets are dropped.
     sweep_at: usize,
 }
 
@@ -41,7 +41,7 @@ impl Default for Rates {
 }
 
 impl Rates {
-    /// Counts a command of a session, which is as much work as `count` ordinary ones.
+    /// Counts a command of a session, which weighs as much as `count` ordinary ones.
     ///
     /// # Errors
     /// [`ApiError::TooFast`] if there were too many.
@@ -58,7 +58,7 @@ impl Rates {
         match COMMANDS.take_many(count, *full_ns, now_ns) {
             Ok(full) => *full_ns = full,
             Err(wait_ns) => {
-                // In whole milliseconds, and not before one is there.
+                // Round up to whole milliseconds, so that the retry does not come too early.
                 let wait = Duration::from_nanos(wait_ns.unsigned_abs()).as_millis() as u64 + 1;
                 return Err(ApiError::TooFast { wait_ms: wait });
             }
@@ -92,7 +92,7 @@ mod tests {
     fn many_in_flight_from_many_sessions_are_not_refused() {
         let rates = Rates::default();
         let begin = Instant::now();
-        // 256 sessions that wait for each answer, 20,000 commands in a second, for a minute.
+        // 256 sessions that wait for each response send 20,000 commands per second for a minute.
         for number in 0..1_200_000_u32 {
             let now = begin + number * Duration::from_micros(50);
             assert_eq!(rates.take(session(u128::from(number % 256)), 1, now), Ok(()));

@@ -1,4 +1,4 @@
-//! Those who take too little of what they are sent.
+//! Drops clients that read their responses too slowly.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::net::send_budget::Lines;
 use crate::rooms::watch::WatchHub;
 use crate::task::poll;
 
-/// Looks every second for watchers and connections that take nothing, and logs what else is counted.
+/// Checks every second for watchers and connections that have stopped reading, and logs the counted evictions.
 pub async fn drop_slow(hub: Arc<WatchHub>, lines: Arc<Lines>, metrics: Arc<Metrics>) {
     loop {
         poll::pause(Duration::from_secs(1)).await;

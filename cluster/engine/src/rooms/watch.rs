@@ -1,9 +1,8 @@
-//! Committed events on their way to those who watch.
+//! Delivers committed events to watchers.
 //!
-//! The hub hears each applied entry while the state is locked, and keeps the last events of each
-//! room. A watcher has a cursor (a revision) and reads from there at its own speed: nothing is
-//! queued for it, so a slow one costs nothing but itself. What has left the history is made good
-//! by a snapshot. So each event comes once and in order, and never a gap.
+//! The hub receives each applied entry while the state is locked, and keeps the latest events of each room. A watcher has a
+//! cursor (a revision) and reads from there at its own speed. Nothing is queued for it, so a slow watcher affects no other. A
+//! snapshot replaces events that have left the history. Each event is therefore delivered once, in order and without gaps.
 //!
 //! Lock order: the group's state, then the hub.
 
@@ -28,49 +27,49 @@ use tokio::time::Instant;
 use crate::net::responses::framed;
 use waiters::{Waiter, Waiters};
 
-/// Entries' worth of events that are kept of one room. A watcher that was away for longer gets a snapshot.
+/// The most batches that are kept for one room. A watcher that is further behind gets a snapshot.
 const ROOM_BATCHES_MAX: usize = 512;
-/// And of all rooms together; a batch is a few hundred bytes.
+/// The most batches that are kept for all rooms together. A batch takes a few hundred bytes.
 const BATCHES_MAX: usize = 32_768;
 
-/// A watcher that takes no message for this long is dropped.
+/// A watcher that reads nothing of a message for this long is dropped.
 const SLOW_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The events of one log entry in one room.
 #[derive(Debug, PartialEq)]
 pub struct Batch {
-    /// The room's revision before it.
+    /// The room's revision before the batch.
     pub after: u64,
-    /// And once all of it is folded.
+    /// The room's revision after the batch.
     pub last: u64,
-    /// When the leader took the command of its last event.
+    /// When the leader accepted the command that caused the last event.
     pub stamp: SharedTime,
-    /// Whether the room ends with it.
+    /// Whether the batch closes the room.
     pub closes: bool,
-    /// What a watcher has to know to fold it.
+    /// The feature level that a watcher needs to apply the batch.
     pub level: FeatureLevel,
-    /// Whether it takes an entry from the history.
+    /// Whether the batch goes back to an entry in the room's play history.
     pub goes_back: bool,
-    /// When this node applied it.
+    /// When this node applied the log entry.
     applied: Instant,
     traced: Option<lag::Traced>,
-    /// As it is sent, encoded once for all who watch.
+    /// The message to send, encoded once for all watchers.
     pub message: Bytes,
 }
 
-/// What a watcher with some cursor is to be sent next.
+/// What to send next to a watcher with a given cursor.
 #[derive(Debug, PartialEq)]
 pub enum Next {
     /// The events that follow.
     Batch(Arc<Batch>),
-    /// It has all that is applied here, up to this log index.
+    /// The watcher has every event that this node has applied.
     UpToDate {
-        /// Log index.
+        /// The last applied log index.
         applied: u64,
     },
-    /// It knows more than this node does yet.
+    /// The watcher is ahead of this node.
     Ahead,
-    /// The events are not kept any more (or the cursor lies within an entry): only a snapshot helps.
+    /// The watcher needs a snapshot, because the events are no longer kept or the cursor lies within a batch.
     Missed,
 }
 
@@ -87,9 +86,9 @@ pub struct WatchHub {
 #[derive(Debug, Default)]
 struct Inner {
     feeds: BTreeMap<RoomCode, RoomFeed>,
-    /// Oldest first: which room's oldest batch goes when there are too many.
+    /// The room of each batch, oldest first. It decides whose oldest batch is dropped when there are too many.
     order: VecDeque<RoomCode>,
-    /// Those who watch; now and then some who have left.
+    /// The progress of all watchers. Entries of those that have left are removed lazily.
     watchers: Vec<Weak<Mutex<Pace>>>,
     watching: usize,
 }
@@ -97,12 +96,12 @@ struct Inner {
 /// Whether a watcher keeps up.
 #[derive(Debug, Default)]
 enum Pace {
-    /// It asked for the next message.
+    /// It has requested the next message.
     #[default]
     Waits,
-    /// It was given one, and has not asked for the next since.
+    /// It was handed a message, and has not requested the next one since.
     Takes(Instant),
-    /// It took too long over one.
+    /// It took too long to read a message.
     Dropped,
 }
 
@@ -112,12 +111,12 @@ struct RoomFeed {
     base: u64,
     head: u64,
     history: VecDeque<Arc<Batch>>,
-    /// How many subscriptions it has.
+    /// The number of subscriptions.
     watching: usize,
     waiters: Waiters,
 }
 
-/// A place in one room's events. Dropping it leaves.
+/// A subscription to one room's events. Dropping it unsubscribes.
 #[derive(Debug)]
 pub struct Subscription {
     hub: Arc<WatchHub>,
@@ -128,23 +127,23 @@ pub struct Subscription {
 }
 
 impl WatchHub {
-    /// Last log index applied.
+    /// Returns the last applied log index.
     pub fn applied_index(&self) -> u64 {
         *self.applied.borrow()
     }
 
-    /// Wakes at each applied log entry.
+    /// Returns a receiver that is notified of each applied log entry.
     pub fn applied_changes(&self) -> watch::Receiver<u64> {
         self.applied.subscribe()
     }
 
-    /// How many watch.
+    /// Returns the number of watchers.
     pub fn watchers(&self) -> usize {
         self.lock().watching
     }
 
-    /// Drops those who take nothing for too long by `now`, and says how many. Each hears of it if it ever
-    /// asks again.
+    /// Drops the watchers that have stalled for too long at `now`, and returns their number. A dropped watcher finds out when
+    /// it requests its next message.
     pub fn drop_slow(&self, now: Instant) -> u64 {
         let mut dropped = 0;
         self.lock().watchers.retain(|pace| {
@@ -160,8 +159,8 @@ impl WatchHub {
         dropped
     }
 
-    /// Starts to watch a room whose revision is `revision` (0: there is none yet). Call it while the state is locked, so that no event
-    /// falls between.
+    /// Subscribes to a room that is at `revision`, which is 0 if the room does not exist yet. Call it while the state is
+    /// locked, so that no event is missed.
     pub fn subscribe(self: &Arc<Self>, room: &RoomCode, revision: Revision) -> Subscription {
         let mut inner = self.lock();
         inner.watching += 1;
@@ -183,13 +182,13 @@ impl WatchHub {
     }
 }
 
-/// Nothing that holds one of these can panic half-way through a change that matters.
+/// Ignores poisoning, because no code that holds one of these locks can panic halfway through an important change.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl WatchHub {
-    /// An entry of the log was applied, with these events.
+    /// Publishes the events of an applied log entry.
     pub fn applied(&self, index: u64, events: &[(RoomCode, Vec<Event>)]) {
         if !events.is_empty() {
             let mut inner = self.lock();
@@ -200,7 +199,7 @@ impl WatchHub {
         self.applied.send_replace(index);
     }
 
-    /// A snapshot took the place of the state: whoever watches gets one, too.
+    /// Notes that a snapshot has replaced the state, so that watchers get a snapshot too.
     pub fn replaced(&self, index: u64, state: &Shard) {
         let mut inner = self.lock();
         inner.order.clear();
@@ -248,7 +247,7 @@ impl Inner {
             message,
         });
         let feed = self.feeds.entry(room.clone()).or_insert_with(|| RoomFeed::at(batch.after));
-        // The events of a closed room go with it, and another room may get its code one day.
+        // A closed room's events are dropped, and another room may reuse its code later.
         if closes || after == 0 {
             feed.start_over(after);
         }
@@ -263,8 +262,8 @@ impl Inner {
         if closes {
             self.drop_unused(room);
         }
-        // Where a room's own limit dropped one, its place in `order` drops another one early: that
-        // costs somebody a snapshot, never an event.
+        // If a room's own limit has dropped a batch, its entry in `order` drops another one early. That may cost a watcher a
+        // snapshot, but never loses an event.
         if self.order.len() > BATCHES_MAX
             && let Some(oldest) = self.order.pop_front()
         {
@@ -285,7 +284,7 @@ impl Inner {
 }
 
 impl RoomFeed {
-    /// Drops the history: whoever has less than `revision` gets a snapshot.
+    /// Drops the history, so that a watcher behind `revision` gets a snapshot.
     fn start_over(&mut self, revision: u64) {
         self.history.clear();
         (self.base, self.head) = (revision, revision);
@@ -310,7 +309,7 @@ impl RoomFeed {
 }
 
 impl Subscription {
-    /// What comes after `cursor`.
+    /// Returns what follows `cursor`.
     pub fn next(&mut self, cursor: u64) -> Next {
         let inner = self.hub.lock();
         self.waiter.mark_seen();
@@ -340,7 +339,7 @@ impl Subscription {
         batches
     }
 
-    /// The watcher asks for its next message. False: it was dropped meanwhile.
+    /// Notes that the watcher requests its next message. Returns false if it has been dropped in the meantime.
     pub fn asked(&self) -> bool {
         let mut pace = lock(&self.pace);
         if matches!(*pace, Pace::Dropped) {
@@ -350,7 +349,7 @@ impl Subscription {
         true
     }
 
-    /// To be called when the watcher takes a part of the message that it was given: it has time for the next one.
+    /// Returns a callback for when the watcher reads a part of its current message. Each call restarts the timeout.
     pub fn takes_on(&self) -> impl Fn() + Send + use<> {
         let pace = Arc::clone(&self.pace);
         move || {
@@ -361,7 +360,7 @@ impl Subscription {
         }
     }
 
-    /// The watcher was given a message.
+    /// Notes that the watcher was handed a message, which starts the timeout.
     pub fn given(&self) {
         let mut pace = lock(&self.pace);
         if matches!(*pace, Pace::Waits) {
@@ -369,7 +368,7 @@ impl Subscription {
         }
     }
 
-    /// Waits until there is something that the last look at [`Self::next`] did not see.
+    /// Waits for a change since the last call of [`Self::next`].
     pub async fn changed(&mut self) {
         self.waiter.changed().await;
     }

@@ -1,30 +1,30 @@
-//! Whether the machine slept.
+//! Detects that the machine was suspended.
 //!
-//! CLOCK_MONOTONIC stands still in a suspend, which CLOCK_BOOTTIME does not: when their difference moves, the
-//! machine slept. NTP slews both alike, so no slew moves it.
+//! CLOCK_MONOTONIC stops during a suspend and CLOCK_BOOTTIME does not, so a change in their difference reveals a suspend. NTP
+//! slews both alike, which leaves the difference unchanged.
 
 use jam_world::Clock;
 
-/// By how much CLOCK_BOOTTIME is ahead of CLOCK_MONOTONIC, and when that was looked at.
+/// A sample of how far CLOCK_BOOTTIME is ahead of CLOCK_MONOTONIC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Awake {
-    /// The raw clock, ns.
+    /// The raw clock when the sample was taken, ns.
     pub raw_ns: i64,
-    /// CLOCK_BOOTTIME less CLOCK_MONOTONIC, ns.
+    /// CLOCK_BOOTTIME minus CLOCK_MONOTONIC, ns.
     pub ahead_ns: i64,
 }
 
 impl Awake {
-    /// Older releases saved BOOTTIME less the raw clock, which NTP usually moves by up to 500 ppm; twice that is allowed for.
+    /// Older releases saved BOOTTIME minus the raw clock, which NTP usually moves by up to 500 ppm. This allows for twice that.
     const STEERED_PPM_MAX: u64 = 1000;
-    /// The two clocks are not read at one instant. No suspend is as short.
+    /// The tolerance for reading the two clocks one after the other. No suspend is this short.
     const READING_NS_MAX: u64 = 20_000_000;
-    /// A thread may be held up between two readings: for the tightest of these it was not.
+    /// A thread may be preempted between two readings, so the quickest of this many attempts is used.
     const TRIES: usize = 5;
-    /// Tight enough, ns.
+    /// An attempt that is this quick is accepted at once.
     const TIGHT_NS: i64 = 100_000;
 
-    /// Looks now.
+    /// Takes a sample now.
     pub fn look(machine: &dyn Clock) -> Self {
         let mut tightest = (i64::MAX, Self { raw_ns: 0, ahead_ns: 0 });
         for _ in 0..Self::TRIES {
@@ -42,15 +42,15 @@ impl Awake {
         tightest.1
     }
 
-    /// This look as older releases took it, against the raw clock, to compare it with one that they saved.
+    /// Converts this sample to the form of older releases, relative to the raw clock, for comparison with one that they saved.
     pub(super) fn against_raw_clock(self, machine: &dyn Clock) -> Self {
         let slewed_ns = machine.mono_ns() - machine.raw_ns();
         Self { ahead_ns: self.ahead_ns.saturating_add(slewed_ns), ..self }
     }
 
-    /// Whether the machine slept between `earlier` (of the same boot) and this look.
+    /// Whether the machine was suspended between `earlier`, which must be from the same boot, and this sample.
     pub fn slept_since(&self, earlier: &Self) -> bool {
-        // `earlier` may come from a disk: it is any number.
+        // `earlier` may have been read from disk, so it can hold any values.
         let steered_ns = self.raw_ns.abs_diff(earlier.raw_ns) / 1_000_000 * Self::STEERED_PPM_MAX;
         self.ahead_ns.abs_diff(earlier.ahead_ns) > Self::READING_NS_MAX + steered_ns
     }

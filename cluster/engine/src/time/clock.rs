@@ -1,11 +1,11 @@
-//! The node's clock: its map from the raw clock to shared time, and who may change it when.
+//! The node's clock: its map from the raw clock to shared time, and the rules for changing it.
 //!
-//! Readers (each stamp, each clock probe) take no lock. Three things change the map: discipline
-//! to a leader's time, the start of a leadership, and nothing else.
+//! Readers, such as timestamps and clock probes, take no lock. Only two things change the map: disciplining it to a leader's
+//! time, and the start of a leadership.
 //!
-//! How far off it may be is kept as the distance from the time of one leader, the *reference*, that grows by what the two
-//! may run apart. Leaders that come after the reference say how far they are off the one before; the log sums that up
-//! ([`Succession`]), and the clock adds it. So the bound holds from whichever leader's `ClockEpoch` this node has heard last.
+//! The error bound is kept relative to the time of one leader, the *reference*, and grows by the possible drift between the two
+//! clocks. Each later leader states its own bound relative to its predecessor. The log sums these up ([`Succession`]), and the
+//! clock adds the sum. The bound therefore holds relative to the last leader whose `ClockEpoch` this node has applied.
 
 mod contact;
 mod following;
@@ -28,9 +28,9 @@ pub use following::Learned;
 pub use state::{CONTINUED_BOUND_NS_MAX, continued_bound_ns_max};
 use state::{Lead, State};
 
-/// What a sleep is measured against is renewed this often, ns: NTP steers one of the two clocks all the time.
+/// How often the baseline for detecting a suspend is renewed, because NTP keeps steering one of the two clocks.
 const LOOK_EVERY_NS: i64 = 1_000_000_000;
-/// Where a cluster's time begins. Not 0, so that instants shortly before are no odd numbers.
+/// The shared time at which a new cluster starts. It is not 0, so that instants shortly before it are still ordinary numbers.
 const ORIGIN: SharedTime = SharedTime(Flicks::from_secs(3600).0);
 
 /// The node's clock.
@@ -38,17 +38,17 @@ const ORIGIN: SharedTime = SharedTime(Flicks::from_secs(3600).0);
 pub struct NodeClock {
     machine: Arc<dyn Clock>,
     state: ArcSwap<State>,
-    /// Held by whoever changes the map.
+    /// Serializes changes to the state.
     writing: Mutex<()>,
     broken: watch::Sender<u64>,
-    /// The last look that is a second old or less, if somebody looks each second.
+    /// The baseline for detecting a suspend. It is about a second old at most, provided that it is checked every second.
     awake: ArcSwap<Awake>,
     contact: Contact,
 }
 
 impl NodeClock {
-    /// A clock that goes on from what was saved, as far as that can be: in the same boot, without a
-    /// suspend in between, `saved` is as good as its age. Otherwise it says where time was at least.
+    /// Creates a clock from the saved state. Within the same boot and without a suspend, `saved` stays valid, with an error
+    /// bound that has grown with its age. Otherwise it only gives a lower bound on shared time.
     pub fn resume(
         machine: Arc<dyn Clock>,
         saved: Option<&Saved>,
@@ -110,7 +110,7 @@ impl NodeClock {
         }
     }
 
-    /// The machine's own clocks.
+    /// Returns the machine's own clocks.
     pub fn machine(&self) -> Arc<dyn Clock> {
         self.machine.clone()
     }
@@ -130,51 +130,51 @@ impl NodeClock {
         self.state.load().map.at(raw_ns)
     }
 
-    /// Shared time in flicks at two raw readings, by one and the same map.
+    /// Converts two raw readings to shared time in flicks, using the same map for both.
     pub fn span(&self, from_raw_ns: i64, to_raw_ns: i64) -> (i64, i64) {
         let state = self.state.load();
         (state.map.at(from_raw_ns).0, state.map.at(to_raw_ns).0)
     }
 
-    /// How far from the leader's time this clock may be now, ns; of the leader in [`Self::bound_term`]. 0 on the
-    /// leader, `i64::MAX` if nothing is known. Looks for a sleep first.
+    /// Returns the current error bound in ns, relative to the leader of [`Self::bound_term`]. It is 0 on the leader, and
+    /// `i64::MAX` if nothing is known. Checks for a suspend first.
     pub fn error_bound_ns(&self) -> i64 {
         self.notices_sleep();
         self.state.load().doubt_at(self.raw_ns()).bound_ns
     }
 
-    /// The term of the leader that the error bound is about: the last one whose `ClockEpoch` was heard, or whose time
-    /// this clock follows already. 0: none.
+    /// Returns the term of the leader that the error bound refers to, or 0 if there is none. That is the last leader whose
+    /// `ClockEpoch` was applied, or whose time this clock already follows.
     pub fn bound_term(&self) -> u64 {
         let state = self.state.load();
         state.heard.term.max(state.term)
     }
 
-    /// Hears who led until now, from whoever applies the log. Cheap where nothing is new.
+    /// Takes the succession of leaders from the code that applies the log. It is cheap if nothing has changed.
     pub fn hear(&self, succession: &Succession) {
         if self.state.load().heard != *succession {
             self.change(|state| state.hear(succession));
         }
     }
 
-    /// The committed epoch that this clock follows; 0: none yet. Looks for a sleep first.
+    /// Returns the committed epoch that this clock follows, or 0 if there is none yet. Checks for a suspend first.
     pub fn epoch(&self) -> u64 {
         self.notices_sleep();
         self.state.load().epoch
     }
 
-    /// By how much shared time runs faster than this machine's raw clock.
+    /// Returns how much faster shared time runs than this machine's raw clock, as a fraction.
     pub fn drift(&self) -> f64 {
         self.state.load().map.drift()
     }
 
-    /// The raw clock when the map was last set rather than steered, ns. Whoever measures this clock begins anew when it
-    /// changes.
+    /// Returns the raw clock in ns when the map was last stepped rather than slewed. Anything that measures this clock must
+    /// start over when the value changes.
     pub fn set_raw_ns(&self) -> i64 {
         self.state.load().set_raw_ns
     }
 
-    /// The term in which this clock is the reference, if it is. Looks for a sleep first.
+    /// Returns the term in which this clock is the reference, if it is. Checks for a suspend first.
     pub fn leads_in(&self) -> Option<u64> {
         self.notices_sleep();
         match self.state.load().lead {
@@ -183,7 +183,7 @@ impl NodeClock {
         }
     }
 
-    /// Shared time and its epoch, if this clock is the reference in the term `term`. Looks for a sleep first.
+    /// Returns the epoch and the shared time, if this clock is the reference in `term`. Checks for a suspend first.
     pub fn leads_at(&self, term: u64) -> Option<(u64, SharedTime)> {
         self.notices_sleep();
         let state = self.state.load();
@@ -191,26 +191,26 @@ impl NodeClock {
         leads.then(|| (state.epoch, state.map.at(self.raw_ns())))
     }
 
-    /// How often the machine was seen to have slept.
+    /// The number of suspends detected so far.
     fn sleeps(&self) -> u64 {
         *self.broken.borrow()
     }
 
-    /// Begins to watch for a sleep.
+    /// Starts watching for a suspend.
     pub fn watch_for_sleep(&self) -> SleepWatch<'_> {
         self.notices_sleep();
         SleepWatch { clock: self, sleeps: self.sleeps() }
     }
 
-    /// How often the machine was seen to have slept, and wakes when it did.
+    /// Subscribes to the number of detected suspends.
     pub fn broken(&self) -> watch::Receiver<u64> {
         self.broken.subscribe()
     }
 
-    /// What the next start needs.
+    /// Returns the state to save for the next start.
     pub fn to_save(&self, boot_id: &str, now: Awake) -> Saved {
         let state = self.state.load();
-        // What was heard since the reference is heard again.
+        // The leaders after the reference are left out, because they are applied from the log again.
         let doubt = state.own_doubt_at(now.raw_ns);
         Saved {
             boot_id: boot_id.to_owned(),
@@ -228,12 +228,12 @@ impl NodeClock {
         }
     }
 
-    /// The `ClockEpoch` of this node's leadership is committed, `succession` ends with it: this map is the reference
-    /// from here on.
+    /// Makes this map the reference. Call it once this node's `ClockEpoch` is committed, with the `succession` that ends with
+    /// it.
     pub fn lead(&self, succession: &Succession) {
         self.change(|state| {
             state.hear(succession);
-            // Unless the machine slept in between.
+            // A suspend in the meantime has cancelled the opening.
             if state.lead == Lead::Opening {
                 (state.epoch, state.last_epoch) = (succession.epoch, succession.epoch);
                 (state.term, state.reference) = (succession.term, *succession);
@@ -242,7 +242,7 @@ impl NodeClock {
         });
     }
 
-    /// This node does not lead (any more). If it did, its map was right until now.
+    /// Makes this clock a follower. If it was the reference, its map was exact until now.
     pub fn step_down(&self) {
         self.change(|state| {
             if let Lead::Leads(_) = state.lead {
@@ -253,14 +253,16 @@ impl NodeClock {
         });
     }
 
-    /// Looks whether the machine slept since the last look. If it did, raw time stood still and the map can't be
-    /// continued: this clock is of no epoch, and doesn't lead until its leadership is opened anew, for which a majority
-    /// is asked. A lease is no such proof, since it is measured by a clock that stood still too. Called each second,
-    /// and before this clock says anything of its status.
+    /// Returns whether the machine was suspended since the last check. It is called every second, and before this clock reports
+    /// its status.
+    ///
+    /// Raw time stands still during a suspend, so the map cannot be continued. The clock then belongs to no epoch, and does not
+    /// lead until its leadership is opened again, which requires a majority. A lease would prove nothing, because the clock
+    /// that measures it has stood still too.
     pub fn notices_sleep(&self) -> bool {
         let last = **self.awake.load();
         let now = Awake::look(self.machine.as_ref());
-        // Once more: a thread that is held up between the two readings of one look sees a sleep that was none.
+        // Sample twice, because preemption between the two readings of one sample looks like a suspend.
         let slept = now.slept_since(&last) && Awake::look(self.machine.as_ref()).slept_since(&last);
         if !slept {
             if now.raw_ns - last.raw_ns >= LOOK_EVERY_NS {
@@ -269,7 +271,7 @@ impl NodeClock {
             return false;
         }
         let first = self.change(|state| {
-            // Somebody else may have seen it before.
+            // Another thread may have detected it first.
             if **self.awake.load() != last {
                 return false;
             }
@@ -287,7 +289,7 @@ impl NodeClock {
         true
     }
 
-    /// Two tasks write: the one that follows and the one that leads.
+    /// Changes the state under a lock, because both the follower task and the leadership task write to it.
     fn change<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let mut state = **self.state.load();
@@ -297,8 +299,8 @@ impl NodeClock {
     }
 }
 
-/// Watches a machine for a sleep, in which its raw clock stands still: what was asked before and answered after one is older
-/// than it looks.
+/// Watches for a suspend, during which the raw clock stands still. A response to a request from before a suspend is older than
+/// it appears.
 #[derive(Debug)]
 pub struct SleepWatch<'a> {
     clock: &'a NodeClock,
@@ -306,7 +308,7 @@ pub struct SleepWatch<'a> {
 }
 
 impl SleepWatch<'_> {
-    /// Whether the machine has slept since the watch began.
+    /// Whether the machine has been suspended since the watch began.
     pub fn has_slept(&self) -> bool {
         self.clock.notices_sleep();
         self.clock.sleeps() != self.sleeps

@@ -1,5 +1,5 @@
-//! Asks the leader what time it is, on a connection of its own, and brings this node's clock to that. What is asked when, and
-//! what an answer is worth, [`jam_proto::sync::clock_follower`] says.
+//! Probes the leader's clock over a dedicated connection, and disciplines this node's clock to it.
+//! [`jam_proto::sync::clock_follower`] decides when to probe and how to weigh the replies.
 
 use std::sync::Arc;
 
@@ -16,15 +16,15 @@ use crate::group::shard::{Group, GroupStatus, Member};
 use crate::metrics::Metrics;
 use crate::net::peers::NodeChannels;
 
-/// Who follows, and what with.
+/// The task that follows the leader's clock.
 pub struct Follower {
-    /// Says who leads.
+    /// The Raft group, which names the leader.
     pub group: Group,
-    /// Is brought to the leader's.
+    /// The clock to discipline.
     pub clock: Arc<NodeClock>,
-    /// For the token.
+    /// Opens channels to other nodes, and adds the token to requests.
     pub links: Arc<NodeChannels>,
-    /// Counts the round trips.
+    /// Records the round-trip times.
     pub metrics: Arc<Metrics>,
     /// This cluster's id.
     pub cluster_id: Vec<u8>,
@@ -78,7 +78,7 @@ impl Follower {
         }
     }
 
-    /// `None`: that node is not the reference (yet).
+    /// Sends one burst of probes. Returns `None` if that node is not the reference, or not yet.
     async fn burst(
         &self,
         leader: &Member,

@@ -1,4 +1,4 @@
-//! How much of a room a listener has heard during an outage, by its first report afterwards.
+//! Works out how much of a room a listener heard during an outage, from its first report afterwards.
 
 use jam_proto::room::Room;
 use jam_proto::time::{Flicks, SharedTime};
@@ -6,18 +6,18 @@ use jam_proto::wire::v1::Listener;
 
 use crate::time::clock::FAILOVER_MAX;
 
-/// A listener fetches so many songs ahead, the current one included.
+/// A listener fetches this many songs ahead, including the current one.
 const SONGS_AHEAD: usize = 4;
 /// The device that `--output none` reports, in every release.
 const NO_DEVICE: &str = "no sound";
 
-/// What a listener says when it returns.
+/// What a listener reports when it returns after an outage.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Return {
     state: State,
-    /// All its silence since it started.
+    /// The total silence since the listener started.
     silent: Flicks,
-    /// `None`: it is of a release that does not count this.
+    /// How long it played during the outage. `None` if its release does not count that.
     played_on: Option<Flicks>,
 }
 
@@ -29,14 +29,14 @@ enum State {
 }
 
 impl Return {
-    /// `None`: it has just joined, or makes no sound.
+    /// Returns `None` if the listener has just joined, or has no audio output.
     pub fn of(listener: &Listener) -> Option<Self> {
         let state = match listener.state.as_str() {
             _ if listener.device == NO_DEVICE => return None,
             "playing" => State::Playing,
             "starved" => State::Starved,
             "ended" => State::Ended,
-            // It may have lost its clock or its output since. What it has counted, it has played.
+            // It may have lost its clock or its output since, but it did play the time that it has counted.
             _ if listener.played_on_ns.is_some_and(|ns| ns > 0) => State::Starved,
             _ => return None,
         };
@@ -49,7 +49,7 @@ impl Return {
     }
 }
 
-/// Later places are greater.
+/// How far a listener has heard a room. Later positions compare as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Heard {
     Nothing,
@@ -62,12 +62,12 @@ pub(super) enum Heard {
 pub(super) struct Interval {
     pub from: SharedTime,
     pub passed: Flicks,
-    /// Only the time of day says how much has passed, and that may have been set meanwhile.
+    /// Whether `passed` comes from the wall clock alone, which may have been set in the meantime.
     pub is_estimated: bool,
 }
 
 impl Interval {
-    /// A claim never exceeds the time that has passed.
+    /// Returns how far `listener` has heard `room`. Its claim is capped at the time that has passed.
     pub fn heard(&self, room: &Room, listener: &Return) -> Heard {
         let now = self.from + self.passed;
         let span = room.spans(now).next();
@@ -87,7 +87,7 @@ impl Interval {
         }
     }
 
-    /// Whether a listener that only tells its silence can have played for all the rest of the time.
+    /// Whether a listener that reports only its silence can have played for all the rest of the time.
     fn is_plausible(&self, room: &Room, listener: &Return, is_dry: bool) -> bool {
         let fetched_until = room.spans(self.from).nth(SONGS_AHEAD - 1).and_then(|span| span.until);
         let claimed_until = self.from + (self.passed - listener.silent);

@@ -35,7 +35,7 @@ pub trait Job: Send {
     /// Local cleanup before each round, which followers do too.
     fn clean_up(&mut self) {}
 
-    /// One round. It logs its own failures, and the next round tries again.
+    /// Runs one round. It logs its own failures, and the next round tries again.
     fn run(&mut self, leader: &Leader) -> impl Future<Output = ()> + Send;
 }
 

@@ -1,5 +1,5 @@
-//! Opens each leadership of this node with a `ClockEpoch`. Before that is applied nothing is stamped:
-//! from it, everybody knows whose time they live by, and whether it was continued.
+//! Opens each leadership of this node with a `ClockEpoch`. Nothing is timestamped before that entry is applied, because it
+//! tells all nodes whose clock is the reference, and whether the time was continued.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,16 +15,16 @@ use crate::group::shard::ProposeError;
 use crate::task::poll;
 use crate::time::presence::Presence;
 
-/// For one attempt. The next one starts from what is true then.
+/// The timeout of one attempt. The next attempt starts from the state at that time.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
-/// Between two attempts: while a leader can't reach a majority, or has just lost its place.
+/// The pause between attempts, while a leader cannot reach a majority or has just been deposed.
 const RETRY_EVERY: Duration = Duration::from_millis(5);
 /// How often a leader confirms to its clock that it has its lease.
 const CONFIRM_EVERY: Duration = Duration::from_secs(1);
 /// How often it checks whether the listeners have returned after an outage.
 const RETURNS_EVERY: Duration = Duration::from_millis(50);
 
-/// Runs for as long as the node does.
+/// Opens this node's leaderships and ends outages, for as long as the node runs.
 pub async fn open_leaderships(voters: Voters, presence: Arc<Presence>) {
     let Voters { group, clock, .. } = &voters;
     let mut statuses = group.status_changes();
@@ -75,7 +75,7 @@ pub async fn open_leaderships(voters: Voters, presence: Arc<Presence>) {
     }
 }
 
-/// Returns the outage that this leader has to end.
+/// Commits the `ClockEpoch` for `term`. Returns the outage that this leader has to end, if any.
 async fn open(
     voters: &Voters,
     presence: &Presence,
@@ -83,7 +83,7 @@ async fn open(
     id: u64,
 ) -> Result<Option<Outage>, ProposeError> {
     let Voters { group, clock, .. } = voters;
-    // What the leaders before committed must be known: the last stamp, and the epoch in force.
+    // The last timestamp and the current epoch must include all that earlier leaders have committed.
     group.read_barrier(ATTEMPT_TIMEOUT).await?;
     let shard = group.read(Shard::clone);
     let succession = shard.succession();
@@ -104,13 +104,13 @@ async fn open(
     group.propose_epoch(Op::ClockEpoch(opened), ATTEMPT_TIMEOUT).await?;
     let (succession, stopped_at) = group.read(|shard| (*shard.succession(), shard.outage()));
     if (succession.term, succession.epoch) != (term, opened.epoch) {
-        // Another one leads already.
+        // Another node is already the leader.
         return Err(ProposeError::NotLeader { leader: None });
     }
     let outage = stopped_at.map(|at| Outage::begin(at, gap, clock.clone(), presence));
     clock.lead(&succession);
     clock.note_leader(outage.is_some());
-    // Commands are taken from here on: the look at all the rooms holds up none.
+    // Commands are accepted from here on, so the scan of all rooms delays none of them.
     let playing = shard.rooms().filter(|(_, room)| room.is_playing());
     presence.begin_leading(playing.map(|(code, _)| code.clone()).collect(), Instant::now());
     let continued = opened.epoch == committed;
@@ -125,13 +125,13 @@ async fn open(
     Ok(outage)
 }
 
-/// What time the voters have. It takes a while, in which another node may have been elected.
+/// Reads the voters' clocks. That takes a while, during which another node may be elected.
 async fn others_time(voters: &Voters, term: u64, id: u64) -> Result<Vec<Reading>, ProposeError> {
     tracing::info!(term, "this node has no usable shared time; asking the voters for theirs");
     let watch = voters.clock.watch_for_sleep();
     let others = voters.read().await;
     if watch.has_slept() {
-        // The first answers are from before the sleep.
+        // The first replies are from before the suspend.
         return Err(ProposeError::NotLeader { leader: None });
     }
     let status = voters.group.status();

@@ -1,7 +1,8 @@
-//! What the log says of leadership: one line when a leader has been found, whatever it took, and one when none is for long.
+//! Logs changes of leader: one line when a leader has been established, however many terms that took, and a warning when there
+//! has been none for long.
 //!
-//! An election under load may take several terms, and each node sees each of them begin. Who reads the log wants to know who
-//! leads now, and for how long nobody did.
+//! An election under load may take several terms, and each node sees each of them begin. An operator only wants to know who
+//! leads now, and for how long there was no leader.
 
 use std::time::Duration;
 
@@ -12,20 +13,20 @@ use crate::group::shard::{Group, GroupStatus};
 use crate::raft::contact;
 use crate::task::poll;
 
-/// A leader is logged once it has led for so long. One that is followed by another one within it is only counted.
+/// A leader is logged once it has led for this long. One that is replaced sooner is only counted.
 const SETTLED: Duration = Duration::from_secs(1);
-/// Nothing reports that a leader is heard no more.
+/// Polling is necessary, because no event reports the loss of contact with a leader.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// Between two lines about no leader, in one stretch.
+/// The interval between warnings during one period without a leader.
 const REPEAT: Duration = Duration::from_secs(60);
 
-/// Runs for as long as the node does.
+/// Logs changes of leader for as long as the node runs.
 pub async fn log_leadership(group: Group) {
     let mut statuses = group.status_changes();
     let mut changes = Changes::new(Instant::now(), contact::silence_max(group.election_max()));
     loop {
         let mut status = statuses.borrow_and_update().clone();
-        // A node that is cut off goes on naming its leader.
+        // A partitioned node keeps naming its last leader.
         status.leader = status.leader.filter(|_| group.contact().is_live());
         let now = Instant::now();
         changes.saw(&status, now);
@@ -71,17 +72,17 @@ impl LogLine {
 /// What has happened since the last line.
 struct Changes {
     silence_max: Duration,
-    /// Of the last line.
+    /// The leader and the term that were logged last.
     told: Option<(u64, u64)>,
     leader: Option<u64>,
     term: u64,
-    /// Since when that holds.
+    /// When `leader` or `term` last changed.
     since: Instant,
-    /// How often another leader was seen.
+    /// The number of leaders seen.
     leaders: u32,
-    /// For how long there was none, before `since`.
+    /// The time without a leader before `since`.
     leaderless: Duration,
-    /// When this stretch without a leader was told of last.
+    /// When the current period without a leader was last logged.
     complained: Option<Instant>,
 }
 
@@ -106,7 +107,7 @@ impl Changes {
         if self.leader.is_none() {
             self.leaderless += now.saturating_duration_since(self.since);
         }
-        // Terms may pass while nobody leads: that is one stretch.
+        // Consecutive terms without a leader count as one period.
         let goes_on = self.leader.is_none() && status.leader.is_none();
         (self.leader, self.term, self.since) = (status.leader, status.term, now);
         self.leaders += u32::from(status.leader.is_some());
@@ -115,7 +116,7 @@ impl Changes {
         }
     }
 
-    /// When there is something to tell, if nothing changes until then.
+    /// Returns when the next line is due, if nothing changes until then.
     fn due(&self) -> Option<Instant> {
         match self.leader {
             Some(leader) => {

@@ -1,7 +1,7 @@
-//! The leader commits what time it is when nothing else was committed for a while.
+//! The leader commits the current time when nothing else has been committed for a while.
 //!
-//! What the log says of time is all that is left if every node's clock file is lost: so little music is heard twice. And a
-//! new epoch begins at most two hours after the last stamp, so there must be one each hour.
+//! If every node's clock file is lost, the log's timestamps are the only record of the time, and frequent marks keep short the
+//! music that is repeated. A new epoch also begins at most two hours after the last timestamp, so there must be one every hour.
 
 use std::time::Duration;
 
@@ -15,13 +15,13 @@ use crate::time::leader_jobs::{Job, Leader, Needs};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const MARK_TIMEOUT: Duration = Duration::from_secs(2);
-/// While a room plays: as much is heard twice at most if every clock file is lost. Ten log entries a minute would be a
-/// sixth of what one busy host makes.
+/// The interval while a room plays. At most this much music is repeated if every clock file is lost. Ten log entries a minute
+/// would be a sixth of what one busy host produces.
 const PLAYING_EVERY: Flicks = Flicks::from_secs(10);
-/// While none does, nothing is heard twice. Half of what a new epoch may go ahead.
+/// The interval while no room plays, when nothing can be repeated. It is half of how far a new epoch may jump ahead.
 const IDLE_EVERY: Flicks = Flicks::from_secs(3600);
 
-/// Marks the time, from the feature level on that knows the entry.
+/// The job that commits time marks, once the feature level supports them.
 #[derive(Default)]
 pub struct MarkTime {
     /// The last stamp, if no room was found playing after it. None can start without a log entry.
@@ -51,7 +51,7 @@ impl Job for MarkTime {
     }
 }
 
-/// Whether the log should hear what time it is.
+/// Whether a time mark should be committed.
 fn is_due(shard: &Shard, now: SharedTime) -> bool {
     let silent = now.since(shard.last_stamp());
     let plays = || {

@@ -1,7 +1,7 @@
 //! The leader's side of an outage: it finds the gap, waits for the listeners that played on, and resumes the rooms.
 //!
-//! Listeners report only to a node that tells the time as the leader. So the leadership opens first, with the instant at which the last
-//! one ended, and the rooms resume with a second entry.
+//! Listeners report only to a node that serves the time as the leader. So the leadership opens first, with the instant at which
+//! the last one ended, and a second entry resumes the rooms.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,12 +19,12 @@ use super::heard::{Heard, Interval};
 use super::presence::Presence;
 use crate::group::shard::Group;
 
-/// How long rooms wait for their listeners. A terminal tries to connect each second. A page takes up to three, and its node passes its
-/// report on within another one.
+/// How long rooms wait for their listeners. A terminal client tries to connect every second. A relayed listener takes up to
+/// three seconds, and its node forwards the report within one more.
 const RETURN_WITHIN: Duration = Duration::from_secs(5);
-/// While a room plays, a leader commits the time at least so often.
+/// While a room plays, a leader commits the time at least this often.
 const MARKED_WITHIN: Flicks = Flicks::from_secs(12);
-/// So many fit into one log entry.
+/// This many rooms fit into one log entry.
 const HEARD_PER_ENTRY: usize = 1_000;
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -39,7 +39,7 @@ pub(super) struct Gap {
 }
 
 impl Gap {
-    /// `opened` is the leader's `ClockEpoch`, which follows `shard`.
+    /// Detects a gap between the state in `shard` and `opened`, which is the new leader's `ClockEpoch`.
     pub fn find(shard: &Shard, clock: &NodeClock, opened: &ClockEpoch) -> Option<Self> {
         #[cfg(feature = "planted")]
         if jam_proto::planted::ignores_outages() {
@@ -91,18 +91,18 @@ impl Gap {
     }
 }
 
-/// An outage that the log has, and from which rooms have yet to resume.
+/// An outage that is recorded in the log, and from which rooms have yet to resume.
 pub(super) struct Outage {
     clock: Arc<NodeClock>,
     stopped_at: SharedTime,
-    /// What has passed, but is missing from shared time.
+    /// Time that has passed but is missing from shared time.
     uncounted: Flicks,
     is_estimated: bool,
     due: Instant,
 }
 
 impl Outage {
-    /// `gap` is `None` if an earlier leader has found it.
+    /// Starts waiting for the listeners. `gap` is `None` if an earlier leader detected the outage.
     pub fn begin(
         stopped_at: SharedTime,
         gap: Option<Gap>,

@@ -1,7 +1,8 @@
-//! Who is listening: soft state on the leader, told by the listeners' own reports and by the summaries of edges.
+//! Tracks who is listening. This is soft state on the leader, built from the listeners' own reports, from reports that other
+//! nodes relay, and from the summaries of edges.
 //!
-//! Nothing here is logged. A leader that just took over knows nobody until the reports come in,
-//! and so it counts a room as unheard only from when it began to lead.
+//! None of it is in the Raft log. A new leader knows no listeners until the reports arrive, so it counts a room as idle only
+//! from the start of its leadership.
 
 mod edges;
 mod guests;
@@ -26,34 +27,34 @@ pub use self::edges::EdgeListeners;
 use self::heard::{Heard, Present, SAMPLE_SITES, person_key};
 pub use self::outbox::Outbox;
 
-/// A listener that said nothing for this long is gone.
+/// A listener that has not reported for this long is dropped.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A room's status lists this many listeners, and counts the others.
 pub const LISTED_MAX: usize = 10_000;
-/// The page of names that is pushed to listeners, and that a summary has.
+/// The most names that are pushed to listeners, or included in a summary.
 pub const NAMES_MAX: usize = 50;
 /// The lead of an entry that concerns all rooms is computed from this many. Codes are random, so the first are a fair sample.
 const SAMPLE_ROOMS: usize = 64;
-/// How long a look at all the listeners of a room serves its commands, of which thousands may
-/// come in that time.
+/// How long a room's [`Audience`] is cached. Computing it visits every listener, and thousands of commands may arrive in this
+/// time.
 const LOOK_FOR: Duration = Duration::from_millis(100);
-/// Listeners report about once a second: after so long a new leader knows what they need.
+/// Listeners report about once a second, so after this long a new leader knows what lead time they need.
 const KNOWN_AFTER: Duration = Duration::from_secs(2);
 
-/// One listener's stream of reports. Numbers are never used again while the node runs.
+/// Identifies one listener's stream of reports. Numbers are never reused while the node runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StreamId(pub u64);
 
-/// What the node itself knows of a stream, whatever its reports say.
+/// What the node itself has established about a stream, regardless of what its reports claim.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Measured {
-    /// Where it comes from.
+    /// The hashed address of the client.
     pub origin: Option<Origin>,
-    /// Who has logged in on it.
+    /// The person who is logged in on the stream.
     pub person: Option<PersonId>,
-    /// Whether it has shown that it fetched sound.
+    /// Whether the listener has shown that it fetched audio.
     pub has_sound: bool,
-    /// Its round trip, nanoseconds; 0: not measured yet.
+    /// The round-trip time in ns, or 0 if it has not been measured yet.
     pub rtt_ns: i64,
 }
 
@@ -66,7 +67,7 @@ pub struct Presence {
 #[derive(Debug, Default)]
 struct Inner {
     rooms: BTreeMap<RoomCode, Heard>,
-    /// Where each stream is, so that its end finds it, and when it last reported.
+    /// The room of each stream, which is needed when the stream ends, and the time of its last report.
     streams: BTreeMap<StreamId, (RoomCode, Instant)>,
     /// By node id.
     edges: BTreeMap<u64, edges::Edge>,
@@ -74,11 +75,11 @@ struct Inner {
     edge_devices: u64,
     /// The last version that a room was given.
     version: u64,
-    /// Since when nobody listens, in rooms where somebody did or may have.
+    /// Since when each room has had no listeners. It covers the rooms that had some, or may have had.
     unheard: BTreeMap<RoomCode, Instant>,
-    /// Those who wait for entries that concern all rooms.
+    /// The cached audience for entries that concern all rooms.
     looked: Option<(Audience, Instant)>,
-    /// When the listeners' needs are known, after this node began to lead.
+    /// The time from which a new leader assumes that all listeners have reported.
     known_from: Option<Instant>,
     mishaps: mishaps::Mishaps,
     guests: guests::Guests,
@@ -92,7 +93,7 @@ pub(crate) fn identity(listener: &Listener) -> [&str; 3] {
 }
 
 impl Presence {
-    /// A report came in on a stream of which the node knows what it `measured`.
+    /// Records a report from a stream, together with what the node has `measured` about that stream.
     pub fn report(
         &self,
         stream: StreamId,
@@ -133,12 +134,12 @@ impl Presence {
         inner.change(room, now, |heard| heard.set_listener(stream, Some(present)));
     }
 
-    /// A stream ended: its listener is gone.
+    /// Removes the listener of a stream that has ended.
     pub fn end(&self, stream: StreamId, now: Instant) {
         self.lock().remove(stream, now);
     }
 
-    /// Drops listeners that have been silent for too long.
+    /// Drops the listeners and edges that have not reported for too long.
     pub fn drop_silent(&self, now: Instant) {
         let mut inner = self.lock();
         inner.guests.sweep(now);
@@ -154,8 +155,8 @@ impl Presence {
         }
     }
 
-    /// This node begins to lead: who listened to the `playing` rooms is not known here, so their
-    /// listeners get the whole time to say that they are there.
+    /// Notes that this node has become the leader. It does not know who listened to the `playing` rooms, so their listeners get
+    /// the full idle time to report.
     pub fn begin_leading(&self, playing: Vec<RoomCode>, now: Instant) {
         let mut inner = self.lock();
         inner.known_from = Some(now + KNOWN_AFTER);
@@ -175,7 +176,7 @@ impl Presence {
         }
     }
 
-    /// Rooms that nobody has listened to for `long`. They stay listed until [`Self::forget`].
+    /// Returns the rooms that have had no listeners for `long`. They stay listed until [`Self::forget`].
     pub fn unheard_for(&self, long: Duration, now: Instant) -> Vec<RoomCode> {
         let inner = self.lock();
         let unheard = inner.unheard.iter();
@@ -185,19 +186,20 @@ impl Presence {
             .collect()
     }
 
-    /// The room was paused, or needs no pause.
+    /// Stops tracking the idle time of a room that was paused or needs no pause.
     pub fn forget(&self, room: &RoomCode) {
         self.lock().unheard.remove(room);
     }
 
-    /// Who listens to `room` and reports to this node, in the order in which they came.
+    /// Returns the listeners of `room` that report to this node, in order of arrival.
     pub fn listeners(&self, room: &RoomCode) -> Vec<Listener> {
         let inner = self.lock();
         let listeners = inner.rooms.get(room).into_iter().flat_map(|it| it.listeners.values());
         listeners.take(LISTED_MAX).map(|present| present.listener.clone()).collect()
     }
 
-    /// The counts of a room, with up to `names` listeners unless its version is the `known` one. Versions differ between terms.
+    /// Returns the counts of a room, and up to `names` listeners unless the caller's `known` version is current. Versions
+    /// differ between terms.
     pub fn page(&self, room: &RoomCode, names: usize, term: u64, known: u64) -> RoomListeners {
         let inner = self.lock();
         let Some(heard) = inner.rooms.get(room) else { return RoomListeners::default() };
@@ -211,14 +213,15 @@ impl Presence {
         }
     }
 
-    /// The people who listen to `room`, once for each device. Of an edge, only those that its summary names.
+    /// Returns the people who listen to `room`, once for each device. For an edge, it includes only those that its summary
+    /// names.
     pub fn authors(&self, room: &RoomCode) -> Vec<Author> {
         let inner = self.lock();
         let named = inner.rooms.get(room).into_iter().flat_map(|heard| heard.named());
         named.map(|(id, listener)| Author::new(id, &listener.user)).collect()
     }
 
-    /// The rooms in which somebody fetches renditions, with the highest bitrate that is wanted.
+    /// Returns the rooms in which a listener fetches renditions, each with the highest bitrate that is wanted.
     pub fn wanted_kbps(&self) -> BTreeMap<RoomCode, u32> {
         let inner = self.lock();
         let rooms = inner.rooms.iter();
@@ -227,17 +230,18 @@ impl Presence {
             .collect()
     }
 
-    /// How many listen to `room`.
+    /// The number of devices that listen to `room`.
     pub fn count(&self, room: &RoomCode) -> usize {
         self.lock().rooms.get(room).map_or(0, Heard::devices)
     }
 
-    /// How many of those report to this node.
+    /// The number of devices that listen to `room` and report to this node.
     pub fn direct_count(&self, room: &RoomCode) -> usize {
         self.lock().rooms.get(room).map_or(0, |heard| heard.listeners.len())
     }
 
-    /// How many people listen to `room`, on however many devices. `None`: this node has just begun to lead, and does not know.
+    /// The number of people who listen to `room`, on any number of devices. It is `None` if this node has only just become the
+    /// leader.
     pub fn people(&self, room: &RoomCode, now: Instant) -> Option<usize> {
         let inner = self.lock();
         let is_known = inner.known_from.is_none_or(|known_from| known_from <= now);
@@ -253,13 +257,13 @@ impl Presence {
         people.iter().filter(|person| !listens(person)).count()
     }
 
-    /// How many report to this node, in any room.
+    /// The number of listeners that report to this node, in all rooms.
     pub fn total(&self) -> usize {
         self.lock().streams.len()
     }
 
-    /// How far ahead a command for `room` is announced (any room, for `None`: an entry that
-    /// concerns all of them). `foreseen`: the listeners have what it brings.
+    /// Returns the lead time for a command in `room`, or with `None` for an entry that concerns all rooms. `foreseen` means
+    /// that the listeners already have the audio that the command needs.
     pub fn lead(
         &self,
         room: Option<&RoomCode>,
@@ -277,7 +281,7 @@ impl Presence {
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
-        // Nothing that holds it can panic half-way through a change that matters.
+        // No code that holds the lock can panic halfway through an important change.
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,9 +1,9 @@
-//! The node's map on disk. A node that starts again in the same boot goes on where it was: shared
-//! time ran on while it was down, as the raw clock did.
+//! The node's map on disk. A node that restarts within the same boot continues its clock, because the raw clock, and so shared
+//! time, kept running while it was down.
 //!
-//! There are two files. `clock.json` is replaced each second while a room plays, and is not synced, since that would cost the disk a
-//! sync a second. `clock.synced.json` is synced now and then, and is what a power cut leaves for certain. Both have a
-//! first line with the format's number and a checksum of the rest. A file that can't be used is as good as none.
+//! There are two files. `clock.json` is replaced every second while a room plays, and is not synced, which would cost one disk
+//! sync per second. `clock.synced.json` is synced occasionally, and is certain to survive a power cut. The first line of each
+//! holds the format number and a checksum of the rest. An unusable file is treated as missing.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,33 +16,33 @@ use serde::{Deserialize, Serialize};
 
 use super::awake::Awake;
 
-/// What is saved each second.
+/// The saved state of a node's clock.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Saved {
     /// The boot that the raw clock belongs to.
     pub boot_id: String,
     /// The raw clock, ns.
     pub raw_ns: i64,
-    /// CLOCK_BOOTTIME less CLOCK_MONOTONIC, ns. In files of older releases: less the raw clock.
+    /// CLOCK_BOOTTIME minus CLOCK_MONOTONIC, ns. Older releases subtracted the raw clock instead.
     pub boottime_ahead_ns: i64,
     /// Shared time at `raw_ns`, flicks.
     pub shared: i64,
-    /// By how much shared time runs faster than the raw clock.
+    /// How much faster shared time runs than the raw clock, as a fraction.
     pub drift: f64,
-    /// The raw clock when the map was last set rather than steered, ns; 0: an older build saved it.
+    /// The raw clock when the map was last stepped rather than slewed, ns. It is 0 in the files of older builds.
     #[serde(default)]
     pub set_raw_ns: i64,
-    /// The committed clock epoch that it belongs to; 0: to none.
+    /// The committed clock epoch that the map belongs to, or 0 for none.
     pub epoch: u64,
-    /// How far from the time of the leader in `term` it may have been, ns.
+    /// The error bound relative to the leader of `term`, ns.
     pub error_bound_ns: i64,
-    /// How fast that may grow, parts in 10^9.
+    /// How fast the error bound grows, in parts per billion.
     pub drift_bound_ppb: i64,
-    /// The term of that leader; 0: none.
+    /// The term of the leader that the error bound refers to, or 0 for none.
     pub term: u64,
-    /// The leaders up to that one, as far as they were known.
+    /// The succession up to that leader, as far as it was known.
     pub reference: Leaders,
-    /// The clock epoch that it belonged to before it could not be continued any more; else as `epoch`.
+    /// The same as `epoch`, except that it keeps its value when the map can no longer be continued.
     #[serde(default)]
     pub last_epoch: u64,
 }
@@ -53,11 +53,12 @@ pub(crate) struct LastLed {
     pub epoch: u64,
     /// Flicks of shared time.
     pub shared: i64,
-    /// The time of day, since 1970. It is all that tells how long a reboot took. `None`: an older release saved the clock.
+    /// The wall clock in ms since 1970, which is the only evidence of how long a reboot took. `None` if an older release saved
+    /// the clock.
     pub wall_ms: Option<i64>,
 }
 
-/// All that a file says. Older releases ignore what they do not know.
+/// The contents of a file. Older releases ignore the fields that they do not know.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Contents {
     #[serde(flatten)]
@@ -81,7 +82,7 @@ impl Contents {
         Ok(text)
     }
 
-    /// For a file whose clock has been validated.
+    /// Combines a file's validated `clock` with the remaining fields in its `bytes`.
     fn of_file(clock: Saved, bytes: &[u8]) -> Self {
         let body = bytes.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
         let last_led = serde_json::from_slice::<Self>(body).ok().and_then(|it| it.last_led);
@@ -102,21 +103,21 @@ struct Header {
 /// Why a file can't be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unusable {
-    /// No header that can be read: it is damaged, or of the first release.
+    /// The file has no valid header. It is damaged, or the first release wrote it.
     #[error("it has no header that can be read")]
     Headless,
     /// A newer jamd wrote it.
     #[error("a newer jamd wrote it, in format {0}")]
     Newer(u32),
-    /// It is not what was written.
+    /// The checksum does not match, or the contents cannot be parsed.
     #[error("it is damaged: its checksum is wrong")]
     Damaged,
-    /// Its numbers are none that a clock can have.
+    /// The values are out of range for a clock.
     #[error("its values are out of range")]
     Impossible,
 }
 
-/// A [`Succession`].
+/// The stored form of a [`Succession`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leaders {
     epoch: u64,
@@ -140,19 +141,19 @@ impl From<Leaders> for Succession {
     }
 }
 
-/// More than any machine is up for: 146 years.
+/// 146 years, which exceeds any machine's uptime.
 const RAW_NS_MAX: i64 = i64::MAX / 2;
-/// Two crystals run apart by 200 ppm at most, and what a filter makes of noise is a few times that.
+/// Two crystals differ by at most 200 ppm, and noise can make a filter's estimate a few times that.
 const DRIFT_MAX: f64 = 0.01;
 
 /// The format that this build writes.
 const FORMAT: u32 = 1;
 
 impl Saved {
-    /// What a file says.
+    /// Parses a file, and validates its checksum and values.
     ///
     /// # Errors
-    /// Why it can't be used.
+    /// The reason why the file is unusable.
     pub fn parse(bytes: &[u8]) -> Result<Self, Unusable> {
         let newline = bytes.iter().position(|byte| *byte == b'\n').ok_or(Unusable::Headless)?;
         let header = &bytes[..newline];
@@ -167,10 +168,10 @@ impl Saved {
         Self::parse_body(body)
     }
 
-    /// What a file of the first release says, which had neither format nor checksum.
+    /// Parses a file of the first release, which had neither a format number nor a checksum.
     ///
     /// # Errors
-    /// Why it can't be used.
+    /// The reason why the file is unusable.
     pub fn parse_unchecked(bytes: &[u8]) -> Result<Self, Unusable> {
         Self::parse_body(bytes)
     }
@@ -180,19 +181,19 @@ impl Saved {
         if saved.can_be() { Ok(saved) } else { Err(Unusable::Impossible) }
     }
 
-    /// With a wild number in it, shared time would be anything.
+    /// Whether the values are in range. A wild value would make shared time arbitrary.
     fn can_be(&self) -> bool {
         (0..=RAW_NS_MAX).contains(&self.raw_ns)
             && convert::instant("saved shared time", self.shared).is_ok()
             && self.drift.abs() <= DRIFT_MAX
     }
 
-    /// What the file is to say.
+    /// Serializes the clock as the contents of a file.
     pub fn to_text(&self) -> io::Result<Vec<u8>> {
         Contents::from(self).to_text()
     }
 
-    /// When the machine was looked at.
+    /// Returns the sample for suspend detection that was saved with the clock.
     pub fn awake(&self) -> Awake {
         Awake { raw_ns: self.raw_ns, ahead_ns: self.boottime_ahead_ns }
     }
@@ -202,7 +203,7 @@ fn checksum(body: &[u8]) -> String {
     blake3::hash(body).to_hex().to_string()
 }
 
-/// The files of a data folder.
+/// The clock files of a data folder.
 #[derive(Clone, Debug)]
 pub struct Files {
     data: PathBuf,
@@ -211,14 +212,14 @@ pub struct Files {
 }
 
 impl Files {
-    /// In this data folder.
+    /// Returns the paths of the files in the folder `data`.
     pub fn of(data: &Path) -> Self {
         let last = data.join("clock.json");
         let synced = data.join("clock.synced.json");
         Self { data: data.to_owned(), last, synced }
     }
 
-    /// Writes the one that is replaced each second. A power cut may take it, or leave a damaged one.
+    /// Writes the unsynced file. A power cut may lose or damage it.
     pub fn store(&self, disk: &dyn Disk, saved: &Saved) -> io::Result<()> {
         self.write(disk, &saved.into())
     }
@@ -229,7 +230,7 @@ impl Files {
         disk.rename(&new, &self.last)
     }
 
-    /// Writes the one that a power cut leaves. Takes as long as the disk takes for two syncs.
+    /// Writes the file that survives a power cut. It takes two disk syncs.
     pub fn store_synced(&self, disk: &dyn Disk, saved: &Saved) -> io::Result<()> {
         self.write_synced(disk, &saved.into())
     }
@@ -241,9 +242,9 @@ impl Files {
         disk.sync_folder(&self.data)
     }
 
-    /// Reads the later one of those that can be used. `None` if there is none: the node then finds shared time from its
-    /// leader or its voters, or takes a new epoch. A file of the first release, without a checksum, is believed until this
-    /// build has written one of its own.
+    /// Reads the later of the usable files. If there is none, it returns `None`, and the node gets shared time from its leader
+    /// or the voters, or opens a new epoch. A file of the first release, which has no checksum, is trusted until this build has
+    /// written a synced file.
     pub fn load(&self, disk: &dyn Disk) -> io::Result<Option<Saved>> {
         Ok(self.read(disk)?.map(|contents| contents.clock))
     }

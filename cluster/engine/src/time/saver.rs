@@ -1,4 +1,4 @@
-//! Saves the node's map, and notices when the machine slept.
+//! Saves the node's map, and checks whether the machine was suspended.
 //!
 //! While a room plays, the map is saved each second, so that the music resumes within a second of where it stopped. Otherwise it is saved
 //! only with the log, which is once an hour on an idle node, so that the disk can sleep.
@@ -16,11 +16,11 @@ use crate::group::shard::Group;
 use crate::task::poll;
 
 const SAVE_EVERY: Duration = Duration::from_secs(1);
-/// Of so many saves one is synced, beginning with the first: after a power cut at most 30 s of time are lost with the file,
-/// for two syncs of the disk in that while.
+/// One in this many saves is synced, beginning with the first. A power cut then loses at most 30 s of time, at the cost of two
+/// disk syncs in that period.
 const SYNC_ONE_IN: u32 = 30;
 
-/// The node's clock in its data folder.
+/// Keeps the node's clock in its data folder.
 #[derive(Clone)]
 pub struct ClockSaver {
     world: World,
@@ -47,7 +47,7 @@ impl Written {
 }
 
 impl ClockSaver {
-    /// Finds the clock in a data folder, and goes on from there.
+    /// Loads the saved clock from a data folder, and resumes from it.
     pub fn open(world: &World, data: &std::path::Path) -> std::io::Result<Self> {
         let files = Files::of(data);
         let machine = world.clock.clone();
@@ -63,12 +63,12 @@ impl ClockSaver {
         Ok(Self { world: world.clone(), clock: Arc::new(clock), files, boot_id: boot_id.into() })
     }
 
-    /// The clock.
+    /// Returns the node's clock.
     pub fn clock(&self) -> Arc<NodeClock> {
         Arc::clone(&self.clock)
     }
 
-    /// Runs for as long as the node does.
+    /// Saves the clock whenever that is due, for as long as the node runs.
     pub async fn run(self, group: Group) {
         let mut written: Option<Written> = None;
         let mut saves = 0_u32;
@@ -78,7 +78,7 @@ impl ClockSaver {
             self.clock.notices_sleep();
             let clock = self.now().clock;
             let last_stamp = group.read(|shard| shard.last_stamp());
-            // No room starts without a log entry. The save after the last song tells that it has ended.
+            // No room starts playing without a log entry. The save after the last song records that it has ended.
             let is_due = written.as_ref().is_none_or(|last| {
                 last.is_outdated(&clock, last_stamp)
                     || last.was_playing && !self.clock.is_in_outage()
@@ -86,12 +86,12 @@ impl ClockSaver {
             if is_due {
                 let now = self.clock.now();
                 let was_playing = group.read(|shard| shard.rooms_playing_at(now).next().is_some());
-                // After a power cut, only a synced date of this epoch tells how long the outage took.
+                // After a power cut, only a synced wall-clock time from this epoch shows how long the outage lasted.
                 let led_epoch =
                     self.clock.last_led().filter(|it| it.wall_ms.is_some()).map(|it| it.epoch);
                 let is_synced = saves.is_multiple_of(SYNC_ONE_IN) || led_epoch != synced_epoch;
-                // A disk that is slow must not hold up the clock, and one that is full must not stop
-                // the node: without the file, the next start takes a new epoch.
+                // A slow disk must not delay the clock, and a full disk must not stop the node. Without the file, the next
+                // start opens a new epoch.
                 let saved = self.save_in_background(is_synced).await;
                 if let (Err(error), false) = (&saved, has_failed) {
                     tracing::warn!(%error, "could not save the clock; retrying");
@@ -117,7 +117,7 @@ impl ClockSaver {
         self.files.write(self.world.disk.as_ref(), &self.now())
     }
 
-    /// Saves it now, so that a power cut leaves it.
+    /// Saves the clock now, so that it survives a power cut.
     pub fn save_synced(&self) -> std::io::Result<()> {
         self.files.write_synced(self.world.disk.as_ref(), &self.now())
     }

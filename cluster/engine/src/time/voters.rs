@@ -1,4 +1,4 @@
-//! A new leader that can't continue its clock asks the voters what time they have.
+//! A new leader that cannot continue its own clock reads the clocks of the other voters.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -16,31 +16,32 @@ use super::clock::{CONTINUED_BOUND_NS_MAX, NodeClock};
 use crate::group::shard::{Group, Member};
 use crate::net::peers::NodeChannels;
 
-/// For all of them, in parallel. Commands wait meanwhile, so that a voter that is down must not cost more than an election.
+/// The timeout for reading all voters in parallel. Commands wait meanwhile, so a voter that is down must not cost more than an
+/// election.
 const ASK_TIMEOUT: Duration = Duration::from_millis(300);
-/// A voter that votes already may take another moment to open its doors.
+/// A node that already votes may need another moment to start serving its ports.
 const RETRY_EVERY: Duration = Duration::from_millis(20);
-/// Readings of each voter: the first one opens the connection, and the quickest one counts.
+/// The number of readings per voter. The first one opens the connection, and the quickest one is used.
 const READINGS: usize = 3;
 /// Error bounds near or above the limit for continuing a clock, which a quicker exchange on a busy machine may bring below it, ns.
 const IMPROVABLE_BOUND_NS: Range<i64> = CONTINUED_BOUND_NS_MAX * 4 / 5..CONTINUED_BOUND_NS_MAX * 4;
-/// For those further exchanges. It delays commands, while a new epoch would interrupt the music.
+/// The timeout for those further exchanges. They delay commands, but a new epoch would interrupt the music.
 const IMPROVE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The other voters of a group, to ask them.
+/// Reads the clocks of a group's other voters.
 #[derive(Clone)]
 pub struct Voters {
-    /// Whose voters.
+    /// The Raft group.
     pub group: Group,
-    /// The way to them.
+    /// The channels to the other nodes.
     pub links: Arc<NodeChannels>,
     /// The clock that their readings are for.
     pub clock: Arc<NodeClock>,
 }
 
 impl Voters {
-    /// What they say within [`ASK_TIMEOUT`], the quickest reading of each one that answered. The best running clock is
-    /// read again if it narrowly misses the limit.
+    /// Returns the quickest reading of each voter that replies within [`READ_TIMEOUT`]. The best running clock is read again if
+    /// it narrowly misses the limit.
     pub async fn read(&self) -> Vec<Reading> {
         let deadline = Instant::now() + self.group.distance().allow_for(ASK_TIMEOUT);
         let status = self.group.status();
@@ -70,7 +71,7 @@ impl Voters {
     async fn read_one(&self, voter: &Member, deadline: Instant) -> Option<Reading> {
         let mut quickest: Option<Reading> = None;
         let asked = async {
-            // Its own: nothing that clients ask for stands before it.
+            // Use a dedicated channel, so that no client request is queued ahead of the readings.
             let mut client = match self.links.own(&voter.addresses.peers) {
                 Ok(channel) => ClocksClient::new(channel),
                 Err(refusal) => {

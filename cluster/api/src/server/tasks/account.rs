@@ -14,13 +14,13 @@ use tokio::time::{Instant, sleep};
 use super::shares::{Holder, Share, Shares};
 use crate::server::visit::Visit;
 
-/// The steps from one clock probe's reply to the next one's stamp: writes, a report, pings and the read. They are charged but
-/// never wait. A connection that takes more is doing something else.
+/// The number of steps from the reply to one clock probe until the next probe is timestamped: writes, a report, pings and the
+/// read. They are charged but never delayed. A connection that takes more is doing something else.
 const PROBE_STEPS: u32 = 16;
 /// A generous allowance for serving the page's files to one phone, TLS handshakes included.
 const PAGE_LOAD_US: u32 = 25_000;
 
-/// Whom the time of a connection is charged to.
+/// The shares that a connection's CPU time is charged to.
 pub(super) struct Account {
     pub shares: Arc<Shares>,
     pub visit: Arc<Visit>,
@@ -30,7 +30,7 @@ pub(super) struct Account {
     has_probed: AtomicBool,
 }
 
-/// Time that is set aside for a step, in the shares that the connection had then.
+/// CPU time that is reserved for a step, in the shares that the connection had at that moment.
 pub(super) struct Reservation {
     own: Arc<Vec<Arc<Share>>>,
     contested: usize,
@@ -51,7 +51,7 @@ impl Account {
         }
     }
 
-    /// Sets time aside for the next step. `None`: its time does not count.
+    /// Reserves time for the next step. Returns `None` if the step is not charged.
     pub fn reserve(&self) -> Option<Reservation> {
         let mut reserved = self.reserve_in_turn()?;
         if self.prompt_steps.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
@@ -69,19 +69,19 @@ impl Account {
         Some(Reservation { contested: contested.len(), own, step_us, wait })
     }
 
-    /// Nodes have all the time that they need, and so has a client that is alone.
+    /// Returns the shares to charge. Nodes are not limited, and neither is the only active client.
     fn contested<'a>(&self, own: &'a [Arc<Share>], now: Instant) -> &'a [Arc<Share>] {
         if self.visit.is_node() { &[] } else { self.shares.contested(own, now) }
     }
 }
 
-/// Takes time from each share, and returns how long it is until all of them had it.
+/// Takes time from each share, and returns how long it takes until all of them have that much.
 fn take(shares: &[Arc<Share>], micros: u32, now: Instant) -> Duration {
     shares.iter().map(|share| share.used().bucket.reserve(micros, now)).max().unwrap_or_default()
 }
 
 impl Reservation {
-    /// The step took so long, or was never made.
+    /// Replaces the reservation with the time that the step took. `None` means that it never ran.
     pub fn settle(self, took_us: Option<u32>) {
         let now = Instant::now();
         for share in &self.own[..self.contested] {
@@ -89,7 +89,7 @@ impl Reservation {
             used.bucket.earn(self.step_us, now);
             if let Some(took_us) = took_us {
                 used.bucket.reserve(took_us, now);
-                // The mean of the last dozen or so.
+                // A moving average over about the last dozen steps.
                 used.step_us = used.step_us - used.step_us / 16 + took_us / 16;
             }
         }

@@ -1,4 +1,4 @@
-//! Who has a share of a port's thread, and how much of it they have used.
+//! The CPU shares of a port's thread, and how much of each has been used.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,21 +11,22 @@ use jam_proto::ids::{DeviceId, InviteId, PersonId, TrackId};
 use jam_world::Clock;
 use tokio::time::Instant;
 
-/// An eighth of a thread: each microsecond that is used comes back in this time.
+/// One microsecond of a share is refilled in this time, which makes an eighth of a thread.
 const EVERY: Duration = Duration::from_micros(8);
-/// What may be used at once, µs.
+/// The CPU time that may be used in one burst.
 pub(super) const BURST_US: u32 = 10_000;
-/// A group of devices has half of the thread, however many guests its link lets in.
+/// A group of devices gets half of the thread, however many guests its invite link admits.
 const GROUP_EVERY: Duration = Duration::from_micros(2);
 /// Enough to send one change to every page of a large party without a pause.
 const GROUP_BURST_US: u32 = 100_000;
 
-/// Who has a share. Work without a login counts for its address; work with one counts for its device and that device's group.
+/// The owner of a share. Work without a login is charged to its address, and work with one to its device and that device's
+/// group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Holder {
     Address(Prefix),
     Device(DeviceId),
-    /// The group of all guests who came by one link.
+    /// The group of all guests who joined through one invite link.
     Invite(InviteId),
     /// The group of an account's devices.
     Person(PersonId),
@@ -36,7 +37,7 @@ pub(crate) enum Holder {
 }
 
 impl Holder {
-    /// Its burst in µs, and the time in which one µs comes back.
+    /// Returns the burst in µs, and the time in which one µs is refilled.
     fn allowance(self) -> (u32, Duration) {
         match self {
             Self::Address(_) | Self::Device(_) | Self::Track(_) => (BURST_US, EVERY),
@@ -45,7 +46,7 @@ impl Holder {
     }
 }
 
-/// The time of a port's thread.
+/// Divides the CPU time of a port's thread.
 #[derive(Debug)]
 pub struct Shares {
     pub(super) clock: Arc<dyn Clock>,
@@ -54,9 +55,9 @@ pub struct Shares {
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// Those in use, and those that were used up a moment ago.
+    /// The shares that are in use or have not been refilled yet.
     shares: BTreeMap<Holder, Arc<Share>>,
-    /// With so many shares, those that are of no use are forgotten.
+    /// Unused shares are dropped when the map reaches this size.
     sweep_at: usize,
     /// The addresses and devices that are active.
     clients: Company<Holder>,
@@ -64,7 +65,7 @@ struct Inner {
     groups: Company<Holder>,
 }
 
-/// What one holder uses.
+/// The CPU share of one holder.
 #[derive(Debug)]
 pub(super) struct Share {
     pub holder: Holder,
@@ -74,12 +75,12 @@ pub(super) struct Share {
 #[derive(Debug)]
 pub(super) struct Used {
     pub bucket: Bucket,
-    /// What a step takes, as far as is known before it: µs.
+    /// The estimated CPU time of the next step.
     pub step_us: u32,
 }
 
 impl Shares {
-    /// Nobody has used anything. `clock`: what steps are timed by.
+    /// Creates a table without shares. `clock` times the steps.
     pub fn new(clock: Arc<dyn Clock>) -> Self {
         Self { clock, inner: Mutex::default() }
     }
@@ -119,13 +120,13 @@ impl Share {
         lock(&self.used)
     }
 
-    /// Whether nothing of it is used: then another one is as good.
+    /// Whether the bucket is full, so that a new share would be equivalent.
     fn is_whole(&self, now: Instant) -> bool {
         self.used().bucket.wait(self.holder.allowance().0, now).is_zero()
     }
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // Nothing that holds one can panic half-way through a change that matters.
+    // No code that holds one of these locks can panic halfway through an important change.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,4 +1,4 @@
-//! Work in steps, each of which is timed and charged. Whoever has used up its share rests between two of them.
+//! Times and charges each step (poll) of a future or a body, and delays the next step if the share is used up.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use tokio::time::{Sleep, sleep};
 
 use super::account::{Account, Reservation};
 
-/// When the next step may be made.
+/// Decides when the next step may run.
 struct Steps {
     account: Arc<Account>,
-    /// For the next step.
+    /// The reservation for the next step.
     reserved: Option<Reservation>,
     rest: Option<Pin<Box<Sleep>>>,
 }
@@ -26,7 +26,7 @@ impl Steps {
         Self { account, reserved: None, rest: None }
     }
 
-    /// Makes the next step once it may be made.
+    /// Runs the next step as soon as the share allows it.
     fn poll<T>(
         &mut self,
         context: &mut Context<'_>,
@@ -56,7 +56,7 @@ impl Drop for Steps {
     }
 }
 
-/// A task of a connection.
+/// A future whose CPU time is charged to a connection's shares.
 pub struct Task<T = ()> {
     steps: Steps,
     work: BoxFuture<'static, T>,
@@ -81,7 +81,7 @@ impl<T> Future for Task<T> {
     }
 }
 
-/// The pieces of an answer. Hyper has them made in a task of the connection, which may be a proxy's.
+/// A response body whose CPU time is charged to a client. Hyper polls it in a task of the connection, which may be a proxy's.
 pub(super) struct Pieces {
     steps: Steps,
     body: Body,

@@ -19,7 +19,7 @@ use super::*;
 const STEP: Duration = Duration::from_millis(1);
 const BURST_NS: i64 = BURST_US as i64 * 1000;
 
-/// A clock that goes on while somebody works, and not while anybody rests.
+/// A clock that advances only with simulated work, and not during delays.
 #[derive(Debug, Default)]
 struct Worked(AtomicI64);
 
@@ -45,7 +45,7 @@ impl Clock for Worked {
     }
 }
 
-/// How long a hundred steps of a millisecond take, besides the work itself.
+/// Runs a hundred steps of one millisecond, and returns how long they were delayed.
 async fn rested(tasks: &Tasks, clock: &Arc<Worked>) -> Duration {
     let began = Instant::now();
     let clock = clock.clone();
@@ -74,7 +74,7 @@ async fn who_has_used_up_its_share_rests_while_others_are_there() {
     assert_eq!(rested(&busy, &clock).await, Duration::ZERO, "it is alone");
     other.task(async {}).await;
     let rest = rested(&busy, &clock).await;
-    // 10 of the 100 steps are free, and each other one comes back in eight times its length.
+    // 10 of the 100 steps are free, and each further one takes eight times its length to refill.
     assert!((STEP * 700..STEP * 740).contains(&rest), "{rest:?}");
     other.task(async {}).await;
     let _open = visit.enter(Who::Node, 1).expect("a place");
@@ -98,7 +98,7 @@ async fn those_behind_one_proxy_have_a_share_each() {
                 yield_now().await;
             }
         });
-        // As a part of the task that the proxy's connection has.
+        // It runs inside the task of the proxy's connection.
         proxy.task(work).await;
         began.elapsed()
     };
@@ -147,7 +147,7 @@ async fn what_others_do_for_a_connection_is_charged_to_it() {
         tokio::spawn(cpu_share::passed_on(works)).await.expect("it worked");
     };
     busy.task(asks).await;
-    // Half of it was free.
+    // The burst covered half of the work.
     let rest = began.elapsed();
     assert!((STEP * 80..STEP * 88).contains(&rest), "{rest:?}");
 }
@@ -219,7 +219,7 @@ async fn all_guests_of_one_link_get_half_of_the_thread() {
     for device in 0..100 {
         party.wait_of(&party.guest(device, 1), 5).await;
     }
-    // 100 of the 500 ms are free, and the rest comes back in twice its length.
+    // 100 of the 500 ms are free, and the rest takes twice its length to refill.
     assert!((STEP * 780..STEP * 810).contains(&began.elapsed()), "{:?}", began.elapsed());
     assert_eq!(party.wait_of(&party.guest(200, 2), 5).await, Duration::ZERO);
 }

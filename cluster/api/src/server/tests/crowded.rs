@@ -3,14 +3,14 @@
 use super::*;
 
 const PHONES: usize = 200;
-/// As browsers open them.
+/// The number of connections that a browser opens.
 const CONNECTIONS: usize = 6;
 const FILES_EACH: usize = 10;
 
-/// Whether the whole answer came.
+/// Sends a request, and returns whether the whole response arrived.
 async fn fetch(stream: &mut Stream) -> bool {
     let mut answer = Vec::new();
-    // The way there, on a busy Wi-Fi.
+    // The one-way delay of a busy Wi-Fi network.
     sleep(Duration::from_millis(300)).await;
     let mut is_open =
         stream.write_all(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n").await.is_ok();

@@ -50,7 +50,7 @@ async fn evicted_connections_do_not_pile_up() {
     let mut open = JoinSet::new();
     let mut most = 0;
     for number in 0..5 * STRANGERS_MAX {
-        // Shares apply only while somebody else is active.
+        // Shares apply only while another client is active.
         if number % 100 == 0 {
             bystander.task(async {}).await;
         }

@@ -6,7 +6,7 @@ use tokio::net::TcpStream;
 use super::stuck::open_door;
 use super::*;
 
-/// Where a node says that a request came from, whose connection begins with `opening`.
+/// Returns the client address that the server sees for a request whose connection begins with `opening`.
 async fn from(at: SocketAddr, opening: &[u8], forwarded_for: &str) -> String {
     let mut client = TcpStream::connect(at).await.expect("connects");
     let ask = format!(

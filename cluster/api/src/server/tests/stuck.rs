@@ -1,4 +1,4 @@
-//! Clients that ask and then take nothing, over a real socket.
+//! Clients that send a request and never read the response, over a real socket.
 
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
@@ -13,7 +13,7 @@ use super::*;
 
 const HANGS: Duration = Duration::from_secs(60);
 
-/// `/who`: where the client's connection comes from. Anything else: an answer without an end.
+/// Responds to `/who` with the client's address, and to any other path with an endless body.
 async fn answer(lines: Arc<Lines>, request: Request) -> Response {
     let peer = request.extensions().get::<RemoteAddress>().map(|remote| remote.0);
     if request.uri().path() == "/who" {
@@ -26,7 +26,7 @@ async fn answer(lines: Arc<Lines>, request: Request) -> Response {
     put_in_place(response).await
 }
 
-/// Where it is, its connections, and what ends it.
+/// Starts a server. Returns its address, its send budgets, and the sender that stops it.
 pub async fn open_door(rules: Rules) -> (SocketAddr, Arc<Lines>, watch::Sender<bool>) {
     let world = World::real();
     let lines = Arc::<Lines>::default();
@@ -41,7 +41,7 @@ pub async fn open_door(rules: Rules) -> (SocketAddr, Arc<Lines>, watch::Sender<b
     (at, lines, stop)
 }
 
-/// Until something that was given is called stuck: long before it is.
+/// Waits until a response has been ended as stuck. It passes a time far in the future, so that the timeout need not elapse.
 async fn end_stuck(lines: &Lines) {
     while lines.end_stuck(Instant::now() + HANGS) == 0 {
         tokio::task::yield_now().await;
@@ -55,7 +55,7 @@ async fn a_connection_that_takes_nothing_is_closed() {
     client.write_all(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n").await.expect("asks");
     let stuck = async {
         end_stuck(&lines).await;
-        // What was sent before is there to be read, and then nothing.
+        // The bytes sent earlier can still be read, and then the stream ends.
         let _ = client.read_to_end(&mut Vec::new()).await;
     };
     timeout(HANGS, stuck).await.expect("the connection ends");

@@ -1,4 +1,4 @@
-//! Connections that go on by another protocol than HTTP.
+//! Connections that are upgraded from HTTP to another protocol.
 
 use axum::extract::Request;
 use axum::response::Response;
@@ -11,7 +11,7 @@ use super::*;
 /// RFC 8441, 3.
 const ENABLE_CONNECT_PROTOCOL: u16 = 8;
 
-/// Sends back what comes; under another path than `/echo` it sends without end, and takes nothing.
+/// Upgrades the connection. On `/echo` it echoes what it receives, and on any other path it writes forever without reading.
 pub async fn answer(mut request: Request) -> Response {
     let tasks = request.extensions().get::<Tasks>().expect("for what follows").clone();
     let upgrading = upgrade::on(&mut request);
@@ -20,7 +20,7 @@ pub async fn answer(mut request: Request) -> Response {
         let stream = TokioIo::new(upgrading.await.expect("another protocol"));
         let (mut read, mut write) = split(stream);
         if echoes {
-            // An error is an end, too.
+            // An error also means that the connection is closed.
             let _ = copy(&mut read, &mut write).await;
         }
         while write.write_all(&[7; 4096]).await.is_ok() {}
@@ -30,7 +30,7 @@ pub async fn answer(mut request: Request) -> Response {
     response.body(Body::empty()).expect("a response")
 }
 
-/// A connection of a client, upgraded.
+/// Opens an authenticated connection and upgrades it.
 async fn upgraded(door: &Open, path: &str) -> Stream {
     let ask = format!(
         "GET {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: {AUTHORIZATION}\r\n\
@@ -59,7 +59,7 @@ async fn one_port_has_grpc_and_upgrades() {
     assert!(is_served(&client).await);
     let mut stream = upgraded(&door, "/echo").await;
     assert!(echoes(&mut stream).await && is_served(&client).await && echoes(&mut stream).await);
-    // A browser that was offered more would ask for its WebSockets over HTTP/2.
+    // A browser that was offered extended CONNECT would open its WebSockets over HTTP/2.
     let mut stream = door.raw(&[PREFACE, &frame(SETTINGS, 0, 0, &[])].concat()).await;
     let mut head = [0; 9];
     stream.read_exact(&mut head).await.expect("a frame");
@@ -82,9 +82,9 @@ async fn an_upgraded_connection_has_a_budget_of_bytes() {
         sent += 1024;
     }
     assert!((1 << 20..2 << 20).contains(&sent), "{sent} bytes");
-    // An error is an end, too.
+    // An error also means that the connection is closed.
     let _ = reading.await.expect("read");
-    // Who keeps to 100 KB in a second has no trouble.
+    // A connection that stays at 100 KB per second is not affected.
     for _ in 0..100 {
         assert!(modest.write_all(&[7; 10_000]).await.is_ok());
         assert!(modest.read_exact(&mut [0; 10_000]).await.is_ok());
@@ -102,7 +102,7 @@ async fn an_upgraded_connection_that_says_nothing_for_long_is_closed() {
         let _ = silent.read_to_end(&mut Vec::new()).await;
         began.elapsed().as_secs()
     });
-    // Nothing reads there, and what it writes is not taken.
+    // The server does not read from this connection, and the client does not read what the server writes.
     let mut stuck = upgraded(&door, "/pour").await;
     for _ in 0..12 {
         sleep(Duration::from_secs(300)).await;

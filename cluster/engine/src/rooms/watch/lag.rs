@@ -1,4 +1,4 @@
-//! How long events wait at this node for those who watch: as a histogram, and in traces.
+//! Measures how long events wait for their watchers at this node, as a histogram and in traces.
 
 use jam_proto::event::Event;
 use jam_trace::{Began, Step, Trace};
@@ -19,7 +19,7 @@ impl Default for Lag {
     }
 }
 
-/// What the spans of a batch need.
+/// The context for the trace spans of a batch.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Traced {
     applied: Began,
@@ -28,7 +28,8 @@ pub(super) struct Traced {
 }
 
 impl WatchHub {
-    /// The node of this id has started. What it applied before was traced by an earlier process.
+    /// Enables tracing under this node id, once the node has started. Entries that it applied earlier were traced by a previous
+    /// process.
     pub fn trace_as(&self, node: u64) {
         self.node.get_or_init(|| node);
     }
@@ -42,14 +43,14 @@ impl WatchHub {
         Some(Traced { applied, trace, node })
     }
 
-    /// Writes how long events have waited.
+    /// Writes the lag histogram.
     pub fn tell(&self, page: &mut Page) {
         page.add(&self.lag.0);
     }
 }
 
 impl Subscription {
-    /// The watcher takes a batch. What it had missed before it came is no lag.
+    /// Records the delivery of a batch. One that was applied before the watcher subscribed does not count as lag.
     pub fn deliver(&self, batch: &Batch) {
         if batch.applied >= self.began {
             self.hub.lag.0.observe((Instant::now() - batch.applied).as_secs_f64());

@@ -17,7 +17,7 @@ fn event(revision: u64) -> Event {
     }
 }
 
-/// One log entry that made `count` events in a room.
+/// Applies one log entry that produces `count` events in a room.
 fn apply(hub: &WatchHub, index: u64, room: u64, first: u64, count: u64) {
     let events = (first..first + count).map(event).collect();
     hub.applied(index, &[(code(room), events)]);
@@ -52,7 +52,7 @@ fn watchers_are_told_how_far_the_node_is() {
     assert_eq!((events.events.len(), events.index), (2, 7));
     apply(&hub, 8, 2, 1, 1);
     assert_eq!(watcher.next(2), Next::UpToDate { applied: 8 });
-    // A leader's first entry holds nothing, and counts.
+    // A leader's first entry is empty, but still advances the index.
     hub.applied(9, &[]);
     assert_eq!(watcher.next(2), Next::UpToDate { applied: 9 });
 }

@@ -1,7 +1,8 @@
-//! Wakes the watchers of a room in the order in which they came.
+//! Wakes the watchers of a room in the order in which they subscribed.
 //!
-//! What a message costs is mostly cache misses: each watcher has some dozen small objects, here and in the kernel. Those of watchers
-//! that came one after the other lie side by side. Tokio's `watch` wakes its receivers in a new random order each time.
+//! The cost of a message is mostly cache misses, because each watcher has a few dozen small objects, here and in the kernel.
+//! The objects of consecutive watchers are adjacent in memory. Tokio's `watch` would wake its receivers in a new random order
+//! each time.
 
 use std::collections::BTreeMap;
 use std::future::poll_fn;
@@ -11,21 +12,21 @@ use std::task::{Poll, Waker};
 
 use super::lock;
 
-/// All who wait for news of one room.
+/// All tasks that wait for a change in one room.
 #[derive(Debug, Default)]
 pub struct Waiters(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// How often there was news.
+    /// The number of changes so far.
     version: u64,
-    /// How many have come.
+    /// The number of waiters created so far.
     joined: u64,
-    /// By the number of their [`Waiter`].
+    /// Keyed by the number of the [`Waiter`].
     wakers: BTreeMap<u64, Waker>,
 }
 
-/// One of them.
+/// One task's handle for waiting.
 #[derive(Debug)]
 pub struct Waiter {
     state: Arc<Mutex<State>>,
@@ -34,14 +35,14 @@ pub struct Waiter {
 }
 
 impl Waiters {
-    /// One more, who has seen all news so far.
+    /// Adds a waiter that has seen all changes so far.
     pub fn join(&self) -> Waiter {
         let mut state = lock(&self.0);
         state.joined += 1;
         Waiter { state: self.0.clone(), number: state.joined, seen: state.version }
     }
 
-    /// There is news.
+    /// Announces a change.
     pub fn wake(&self) {
         let wakers = {
             let mut state = lock(&self.0);
@@ -53,12 +54,12 @@ impl Waiters {
 }
 
 impl Waiter {
-    /// It has seen all news so far.
+    /// Marks all changes so far as seen.
     pub fn mark_seen(&mut self) {
         self.seen = lock(&self.state).version;
     }
 
-    /// Waits for news that it has not seen. It may be called off, and called again.
+    /// Waits for an unseen change. The future may be cancelled, and the method called again.
     pub async fn changed(&mut self) {
         poll_fn(|context| {
             let mut state = lock(&self.state);

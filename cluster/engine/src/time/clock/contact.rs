@@ -22,7 +22,7 @@ const NEVER: i64 = i64::MIN;
 pub(super) struct Contact {
     /// The raw clock when a leader last had its lease.
     leased_raw_ns: AtomicI64,
-    /// The same for a leader that had no outage to end.
+    /// The same, but only for a leader whose rooms were not waiting to resume from an outage.
     led_raw_ns: AtomicI64,
     last_led: Mutex<Option<LastLed>>,
 }
@@ -34,7 +34,7 @@ impl Default for Contact {
 }
 
 impl NodeClock {
-    /// A leader has its lease now. `is_in_outage`: its rooms have yet to resume.
+    /// Notes that a leader has its lease now. `is_in_outage` means that its rooms have yet to resume.
     pub(crate) fn note_leader(&self, is_in_outage: bool) {
         let raw_ns = self.raw_ns();
         self.contact.leased_raw_ns.store(raw_ns, Relaxed);
@@ -78,7 +78,7 @@ impl NodeClock {
 
     /// What shared time would be, had it run on with the time of day since `last`.
     pub(crate) fn by_wall_clock(&self, last: LastLed) -> Option<SharedTime> {
-        // More than a year says only that one of the two dates is wrong.
+        // A difference of more than a year only shows that one of the two dates is wrong.
         let passed_ms = self.wall_ms()?.saturating_sub(last.wall_ms?).clamp(0, 365 * 86_400_000);
         Some(SharedTime(last.shared) + Flicks::from_millis(passed_ms))
     }

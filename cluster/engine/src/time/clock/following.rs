@@ -1,4 +1,4 @@
-//! How a follower's clock is brought to the leader's.
+//! Disciplines a follower's clock to the leader's.
 
 use jam_proto::sync::clock_follower::{Burst, LeaderClock};
 use jam_proto::sync::slew::STEP_NS;
@@ -7,22 +7,22 @@ use jam_proto::sync::{Doubt, Estimate, Probe, SharedMap};
 use super::NodeClock;
 use super::state::{HOLDOVER_PPB, Lead};
 
-/// Bursts after which a filter's own drift is better than the one that the map has.
+/// After this many bursts, the filter's estimate of the drift is better than the drift that the map already has.
 const DRIFT_BURSTS_MIN: u32 = 30;
 
 /// What a burst of probes showed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Learned {
-    /// The leader's time, a little better than before.
+    /// The estimate of the leader's time has improved.
     Time,
-    /// The clocks of one of the two machines stood still. The leader's is measured anew.
+    /// The clocks of one of the two machines stood still. Measurement of the leader's clock starts over.
     StoodStill,
-    /// This machine slept, maybe in the middle of the burst: nothing. The leader's clock is measured anew.
+    /// This machine was suspended, perhaps during the burst. The burst is discarded, and measurement starts over.
     Slept,
 }
 
 impl NodeClock {
-    /// Takes a burst to a leader: adds it to what is `known` of the leader's clock, and brings this clock to that.
+    /// Adds a burst of probes to what is `known` about the leader's clock, and disciplines this clock to the result.
     pub fn learn(&self, burst: &Burst, known: &mut LeaderClock) -> Learned {
         self.notices_sleep();
         if known.slept(self.sleeps()) {
@@ -49,9 +49,9 @@ impl NodeClock {
         if stood_still { Learned::StoodStill } else { Learned::Time }
     }
 
-    /// Those of a burst of probes, to a leader in `epoch`, that show for certain that this clock is not where it says: the
-    /// clocks of one of the two machines stood still, as those of a virtual machine that is paused. What was measured before
-    /// is worth nothing then.
+    /// Returns the probes, sent to a leader in `epoch`, which prove that this clock is outside its error bound. That happens
+    /// when the clocks of one of the two machines stood still, as in a paused virtual machine. It invalidates all earlier
+    /// measurements.
     pub(super) fn contradictions(&self, burst: &[Probe], epoch: u64) -> Vec<Probe> {
         let state = self.state.load();
         let contradicts = |probe: &&Probe| {
@@ -64,9 +64,11 @@ impl NodeClock {
         burst.iter().filter(|_| follows).filter(contradicts).copied().collect()
     }
 
-    /// Brings the map to the time of the leader in `term` and `epoch`, after so many `bursts` to it. It
-    /// steps only into another epoch, or when it is so far off that it was never right. Returns
-    /// the offset that it had, ns; `None` on the leader, whose map nobody changes, and for one who leads no more.
+    /// Adjusts the map to the time of the leader in `term` and `epoch`, as estimated from `bursts` bursts. The map steps only
+    /// into another epoch, or if it is so far off that it was never right. Otherwise it slews.
+    ///
+    /// Returns the offset before the adjustment, in ns. Returns `None` if this node leads, since the leader's map is never
+    /// adjusted, or if the measured leader has been superseded.
     pub(super) fn discipline(
         &self,
         estimate: &Estimate,
@@ -90,11 +92,11 @@ impl NodeClock {
             } else {
                 let own = state.map.drift();
                 let apart_ppb = ((own - target.drift).abs() * 1e9).ceil() as i64;
-                // One that the filter can't believe is worse than the filter's, however early.
+                // A drift outside the filter's bound is worse than the filter's own, however few bursts there were.
                 let keep = bursts < DRIFT_BURSTS_MIN && apart_ppb <= estimate.drift_bound_ppb();
                 let (drift, apart_ppb) = if keep { (own, apart_ppb) } else { (target.drift, 0) };
                 state.map = state.map.towards(&SharedMap { drift, ..target }, raw_ns);
-                // It comes closer from here on, and counts as being where it is.
+                // The map converges from here on, but the bound includes the whole current offset.
                 state.doubt = learned.plus(Doubt::new(off_ns.abs(), apart_ppb));
             }
             (state.epoch, state.last_epoch) = (epoch, epoch);

@@ -1,4 +1,4 @@
-//! How a leadership begins: whether the node's own time is continued, another node's is, or a new epoch is opened.
+//! Starts a leadership by continuing this node's time, adopting another node's time, or opening a new epoch.
 
 use std::time::Duration;
 
@@ -11,8 +11,8 @@ use jam_proto::wire::peer::v1::ReadClockReply;
 use super::NodeClock;
 use super::state::{CONTINUED_BOUND_NS_MAX, Lead, State, continued_bound_ns_max};
 
-/// How far the time of a leader that begins anew may be from that of those before, where no epoch is left to say it: 52 days.
-/// The log sums bounds up, and sums of many of these are still none of the unknown ones.
+/// The error bound (52 days) that a leader declares if it cannot continue the time and no epoch number is left to signal that.
+/// The log sums bounds up, and a sum of many of these still does not reach the value for "unknown".
 pub(super) const LOST_BOUND_NS: i64 = 1 << 52;
 
 impl NodeClock {
@@ -21,8 +21,8 @@ impl NodeClock {
         self.change(|state| state.bound_ns_max = continued_bound_ns_max(round_trip));
     }
 
-    /// Whether this node would go on with its own time if it led now, after the leaders of `succession`. If not, the voters
-    /// are asked for theirs before [`Self::open`].
+    /// Whether this node would continue its own time if it became the leader after `succession` now. If not, the caller reads
+    /// the voters' clocks before [`Self::open`].
     pub fn continues(&self, succession: &Succession, last_stamp: SharedTime) -> bool {
         self.notices_sleep();
         let mut state = **self.state.load();
@@ -36,18 +36,19 @@ impl NodeClock {
         self.state.load().has_run_on
     }
 
-    /// What this clock says to another node that asks for its time. Looks for a sleep first.
+    /// Returns the reply to another node that reads this clock. Checks for a suspend first.
     pub fn told(&self) -> ReadClockReply {
         self.notices_sleep();
         self.state.load().reading(self.raw_ns()).to_wire()
     }
 
-    /// Opens a leadership: what its `ClockEpoch` says. `succession` are the leaders until now, all of them,
-    /// `last_stamp` is the last one given, and `others` is what the voters say of time, if they were asked.
+    /// Opens a leadership and returns its `ClockEpoch`. `succession` must cover all previous leaders, `last_stamp` is the last
+    /// timestamp issued, and `others` holds the readings of the voters' clocks, if they were read.
     ///
-    /// A map on its way to a better one stays where it is: from here on it is the reference, which runs at one rate. If it
-    /// can't be continued the best of the others' is, or else the map starts anew at the floor; nothing may be stamped until
-    /// the entry is committed and [`Self::lead`] called. From here to [`Self::step_down`] nobody disciplines the map.
+    /// A slew in progress stops, because the map becomes the reference, which runs at a constant rate. If the map cannot be
+    /// continued, the best of the other readings is adopted, or else the map restarts at the floor. Nothing may be timestamped
+    /// until the entry is committed and [`Self::lead`] has been called. The map is not disciplined again until
+    /// [`Self::step_down`].
     pub fn open(
         &self,
         succession: &Succession,
@@ -65,8 +66,8 @@ impl NodeClock {
             (state.lead, state.has_run_on) = (Lead::Opening, false);
             let begun = match state.continues(succession, last_stamp, raw_ns) {
                 Some(doubt) => Begun::Continued(doubt),
-                // One that slept while it led opens the same term anew. Its time of that term and epoch is known to
-                // everybody by these two, so it may not become another node's: the epoch ends.
+                // A leader that was suspended reopens the same term. All nodes identify its time by term and epoch, so it must
+                // not adopt another node's time under that pair. It ends the epoch instead.
                 None => {
                     let adopts = succession.term < term;
                     begin_with_others(state, succession, last_stamp, others, raw_ns, adopts)
@@ -90,12 +91,12 @@ impl NodeClock {
                 }
                 Begun::Anew(floor) => {
                     state.set(SharedMap { raw_ns, shared: floor, drift });
-                    // Of no epoch until it is committed: should another node win, this map is worth nothing.
+                    // The map belongs to no epoch until the entry is committed, because it is invalid if another node wins.
                     state.epoch = 0;
                     state.doubt = Doubt::UNKNOWN;
                     let epoch = succession.epoch.saturating_add(1);
-                    // After the last epoch there is none. A log of an older build may hold that one: its leaders go on in
-                    // it, and say how little they know of the time of those before.
+                    // The highest epoch number has no successor, and the log of an older build may contain it. Leaders then
+                    // stay in that epoch, and declare a huge error bound relative to their predecessors.
                     let error_bound_ns = if epoch == succession.epoch { LOST_BOUND_NS } else { 0 };
                     ClockEpoch {
                         epoch,
@@ -146,14 +147,14 @@ impl NodeClock {
 
 /// How a leadership begins.
 enum Begun {
-    /// With the time of the epoch in force, this far off.
+    /// The time of the current epoch continues, with this error bound.
     Continued(Doubt),
-    /// With a new epoch, at this floor.
+    /// A new epoch starts at this floor.
     Anew(SharedTime),
 }
 
-/// The node's own time can't be continued: with another node's if it `adopts` one, or else a new epoch where time was by what
-/// is known.
+/// Handles a node that cannot continue its own time. It adopts another node's time if `may_adopt` is set and a reading is good
+/// enough. Otherwise it starts a new epoch at the best known time.
 fn begin_with_others(
     state: &mut State,
     succession: &Succession,
@@ -167,7 +168,7 @@ fn begin_with_others(
     let known = match readings::judge(&all, succession, last_stamp, raw_ns) {
         // Distance does not raise this limit: on a jittery path, a few quick readings really are off by much of their bound.
         Found::Now(reading, doubt) if adopts && doubt.bound_ns < CONTINUED_BOUND_NS_MAX => {
-            // The crystals' rates are known if this map followed the epoch in force.
+            // The relative rate of the crystals is known if this map followed the current epoch.
             let followed = state.epoch == succession.epoch
                 && state.doubt_at(raw_ns).drift_ppb <= CRYSTALS_APART_PPB;
             let drift = if followed { state.map.drift() } else { 0.0 };

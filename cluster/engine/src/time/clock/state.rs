@@ -1,4 +1,4 @@
-//! What a node's clock knows: its map, and how far that may be off whose time.
+//! The state of a node's clock: its map, the map's error bound, and the leader that the bound refers to.
 
 use std::time::Duration;
 
@@ -6,10 +6,10 @@ use jam_proto::sync::readings::{Reading, is_behind};
 use jam_proto::sync::{Doubt, SharedMap, SlewedMap, Succession};
 use jam_proto::time::SharedTime;
 
-/// Above this, time is not continued. Below it, listeners slew to the new leader's map and hear nothing;
-/// 10 ms takes them 20 s at 500 ppm, all of them together. A bump is heard by everybody, so it is kept for
-/// maps that are really lost: on a machine whose cores are all busy the bound, three sigmas and half a round
-/// trip, passes a millisecond now and then while the map itself is some microseconds off.
+/// The error bound above which a new leader starts a new epoch. Below it, listeners slew inaudibly to the new leader's map: 10
+/// ms takes 20 s at 500 ppm, and they all move together. Everybody hears a new epoch, so that is reserved for maps that are
+/// really lost. On a machine whose cores are all busy, the bound (three sigmas plus half a round trip) occasionally exceeds a
+/// millisecond while the map is only microseconds off.
 pub const CONTINUED_BOUND_NS_MAX: i64 = 10_000_000;
 
 /// The same limit among voters that are `round_trip` apart. No measurement removes half a round trip from the bound, and a young
@@ -18,28 +18,28 @@ pub fn continued_bound_ns_max(round_trip: Duration) -> i64 {
     CONTINUED_BOUND_NS_MAX + 4 * round_trip.as_nanos() as i64
 }
 
-/// How fast a map that is not disciplined may drift off its leader's even if the drift was known exactly: room for
-/// two machines that warm up. Parts in 10^9.
+/// How fast an undisciplined map may drift from its leader's even if the drift was known exactly, in parts per billion. It
+/// allows for two machines that are warming up.
 pub const HOLDOVER_PPB: i64 = 5_000;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct State {
     pub map: SlewedMap,
-    /// The raw clock when the map was last set rather than steered, ns. A clock that is resumed keeps it.
+    /// The raw clock when the map was last stepped rather than slewed, ns. A resumed clock keeps it.
     pub set_raw_ns: i64,
-    /// The committed epoch that the map belongs to; 0: to none, so it can't be continued.
+    /// The committed epoch that the map belongs to. 0 means none, and then the map cannot be continued.
     pub epoch: u64,
-    /// The committed epoch that it belonged to last, also when it can't be continued any more; 0: to none.
+    /// The last committed epoch that the map belonged to, even if it can no longer be continued. 0 means none.
     pub last_epoch: u64,
-    /// How far from the reference's time it may be at `sure_raw_ns`.
+    /// The error bound relative to the reference, as of `measured_raw_ns`.
     pub doubt: Doubt,
     pub sure_raw_ns: i64,
     /// The term of the reference.
     pub term: u64,
-    /// The leaders up to the reference; up to an earlier one if its `ClockEpoch` was not heard yet, which can only add
-    /// to the distance.
+    /// The succession up to the reference. If the reference's `ClockEpoch` has not been applied yet, it ends with an earlier
+    /// leader, which can only widen the bound.
     pub reference: Succession,
-    /// The leaders up to the last one that was heard of.
+    /// The succession up to the latest known leader.
     pub heard: Succession,
     pub lead: Lead,
     /// The last opening began a new epoch from a clock that never stopped, and was only too uncertain to be continued.
@@ -48,19 +48,19 @@ pub struct State {
     pub bound_ns_max: i64,
 }
 
-/// Whose map it is.
+/// The role of this node's map.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lead {
-    /// Another node's time is the reference: this map follows it.
+    /// The map follows another node's time.
     Following,
-    /// This node was elected and its `ClockEpoch` is on its way.
+    /// This node was elected, and its `ClockEpoch` is not committed yet.
     Opening,
     /// This map is the reference, in this term.
     Leads(u64),
 }
 
 impl State {
-    /// How far it may be from the reference's time.
+    /// Returns the error bound relative to the reference.
     pub fn own_doubt_at(&self, raw_ns: i64) -> Doubt {
         match self.lead {
             Lead::Leads(_) => Doubt { bound_ns: 0, drift_ppb: HOLDOVER_PPB },
@@ -70,13 +70,14 @@ impl State {
         }
     }
 
-    /// How far it may be from the time of the last leader that was heard of.
+    /// Returns the error bound relative to the latest known leader.
     pub fn doubt_at(&self, raw_ns: i64) -> Doubt {
         let since_reference = self.heard.doubt_from(&self.reference, self.map.at(raw_ns));
         self.own_doubt_at(raw_ns).plus(since_reference)
     }
 
-    /// How far off it goes on with time as the leader after those of `succession`, which it has heard of; `None`: it can't.
+    /// Returns the error bound with which this map would continue the time as the leader after `succession`, or `None` if it
+    /// cannot. `succession` must have been noted already.
     pub fn continues(
         &self,
         succession: &Succession,
@@ -92,7 +93,7 @@ impl State {
         goes_on.then_some(doubt)
     }
 
-    /// What it says of time to whoever asks at a raw reading.
+    /// Returns the reading that this clock reports at `raw_ns`.
     pub fn reading(&self, raw_ns: i64) -> Reading {
         Reading {
             raw_ns,
@@ -104,7 +105,7 @@ impl State {
         }
     }
 
-    /// Takes over what another node says of time in the committed epoch, as if it had measured it by itself.
+    /// Adopts another node's reading of the committed epoch, as if this node had measured it.
     pub fn adopt(&mut self, reading: &Reading, drift: f64) {
         let Reading { raw_ns, shared, epoch, doubt, reference, .. } = *reading;
         self.set(SharedMap { raw_ns, shared, drift });
@@ -113,14 +114,14 @@ impl State {
         (self.term, self.reference) = (reference.term, reference);
     }
 
-    /// Another map, which need not go on from the one before. Whoever measured that one learns this one anew.
+    /// Steps to a map that need not be continuous with the old one. Anything that measured the old map must start over.
     pub fn set(&mut self, map: SharedMap) {
         self.map = SlewedMap::settled(map);
         self.set_raw_ns = map.raw_ns;
     }
 
     pub fn hear(&mut self, succession: &Succession) {
-        // A node that starts applies anew what it knew of when it stopped.
+        // A restarted node applies entries again that it already knew when it stopped.
         if succession.term < self.heard.term {
             return;
         }

@@ -12,13 +12,13 @@ mod opening;
 
 const SECOND: i64 = 1_000_000_000;
 
-/// A machine whose clocks show what they are told to, ns.
+/// A machine whose clocks the test sets.
 #[derive(Debug, Default)]
 struct Machine {
     raw_ns: AtomicI64,
     slept_ns: AtomicI64,
     slewed_ns: AtomicI64,
-    /// What a thread is held up for between two readings, once.
+    /// A one-time delay between two readings, as if the thread were preempted.
     held_up_ns: AtomicI64,
 }
 
@@ -50,7 +50,7 @@ fn awake(raw_ns: i64) -> Awake {
     Awake { raw_ns, ahead_ns: 0 }
 }
 
-/// The log's side: who led until now.
+/// A stand-in for the log, which holds the succession of leaders.
 #[derive(Default)]
 struct Log(Succession);
 
@@ -68,7 +68,7 @@ impl Log {
         self.0 = self.0.followed_by(opened);
     }
 
-    /// The clock's node is elected in this term, and leads.
+    /// Makes the clock's node the leader of `term`.
     fn elect(&mut self, clock: &NodeClock, term: u64, raw_ns: i64) -> ClockEpoch {
         let opened = clock.open(&self.0, SharedTime(0), (term, 1), &[], raw_ns);
         self.commit(&opened);
@@ -76,7 +76,7 @@ impl Log {
         opened
     }
 
-    /// Another node is elected in this term, and goes on with time, off by so much.
+    /// Makes another node the leader of `term`. It continues the time with the error bound `doubt`.
     fn elect_another(&mut self, term: u64, since: SharedTime, doubt: Doubt) {
         let Doubt { bound_ns: error_bound_ns, drift_ppb: drift_bound_ppb } = doubt;
         let epoch = self.0.epoch;
@@ -106,7 +106,7 @@ fn saved_at(raw_ns: i64) -> (Saved, Log) {
     (clock.to_save("boot", awake(raw_ns)), log)
 }
 
-/// Of a leader whose time was this at raw 0. 80 µs.
+/// An estimate, with a bound of 80 µs, of a leader whose time was `shared_ns` at raw time 0.
 fn estimate(shared_ns: i64) -> Estimate {
     let shared = SharedTime(Flicks::from_nanos(shared_ns).0);
     Estimate {
@@ -135,7 +135,7 @@ fn the_first_leader_opens_epoch_one() {
     assert_eq!((clock.epoch(), clock.leads_in(), clock.error_bound_ns()), (1, Some(7), 0));
 }
 
-/// A log of an older build may hold the highest epoch there is.
+/// The log of an older build may hold the highest possible epoch.
 #[test]
 fn after_the_last_epoch_a_leader_goes_on_in_it_and_says_that_time_was_lost() {
     let clock = resume(None, "boot", awake(SECOND));
@@ -163,7 +163,7 @@ fn a_restart_in_the_same_boot_goes_on() {
 fn leaders_that_came_and_went_meanwhile_count() {
     let (saved, mut log) = saved_at(SECOND);
     let clock = resume(Some(&saved), "boot", awake(11 * SECOND));
-    // The next leader was 2 ms off and ran up to 100 ppm apart, the one after it 30 µs and 1 ppm.
+    // The next leader had bounds of 2 ms and 100 ppm, and the one after it 30 µs and 1 ppm.
     log.elect_another(2, clock.at(5 * SECOND), Doubt::new(2_000_000, 100_000));
     log.elect_another(3, clock.at(7 * SECOND), Doubt::new(30_000, 1_000));
     let opened = clock.open(&log.0, SharedTime(0), (4, 1), &[], 11 * SECOND);
@@ -185,7 +185,7 @@ fn a_leader_that_was_followed_is_off_what_its_followers_say() {
     assert_eq!(clock.error_bound_ns(), 700_000, "also before it knows that it leads no more");
     clock.step_down();
     assert_eq!(clock.error_bound_ns(), 700_000);
-    // What it saves is its distance from its own time; the rest is in the log.
+    // It saves only the bound relative to its own leadership. The rest is in the log.
     let saved = clock.to_save("boot", awake(0));
     assert_eq!((saved.error_bound_ns, saved.term), (0, 1));
 }
@@ -195,7 +195,7 @@ fn a_follower_counts_from_the_leader_that_it_followed() {
     let (_, mut log) = leader_at(0);
     let clock = resume(None, "boot", awake(0));
     clock.discipline(&estimate(0), 1, (1, 1), SECOND);
-    // 30 µs of noise and half a round trip; 3 ppm of noise and 5 ppm of room.
+    // The bounds are 30 µs of noise plus half a round trip, and 3 ppm of noise plus 5 ppm of holdover.
     let saved = clock.to_save("boot", awake(SECOND));
     assert_eq!((saved.error_bound_ns, saved.drift_bound_ppb), (80_000, 8_000));
     clock.hear(&log.0);
@@ -203,7 +203,7 @@ fn a_follower_counts_from_the_leader_that_it_followed() {
     let opened = clock.open(&log.0, SharedTime(0), (3, 1), &[], SECOND);
     assert_eq!(opened.error_bound_ns, 1_080_000);
     clock.step_down();
-    // It follows the second one before it has heard of it, and is 200 µs off.
+    // It follows the next leader before applying that leader's epoch, and is 200 µs off.
     log.elect_another(4, clock.at(SECOND), Doubt::new(5_000_000, 0));
     assert_eq!(clock.bound_term(), 2);
     clock.discipline(&estimate(200_000), 2, (4, 1), SECOND);
@@ -211,7 +211,7 @@ fn a_follower_counts_from_the_leader_that_it_followed() {
     let opened = clock.open(&log.0, SharedTime(0), (5, 1), &[], SECOND);
     assert_eq!(opened.error_bound_ns, 280_000);
     clock.step_down();
-    // An answer of the first one that comes late is worth nothing.
+    // A late reply from the previous leader is ignored.
     assert_eq!(clock.discipline(&estimate(0), 3, (2, 1), SECOND), None);
 }
 
@@ -222,7 +222,7 @@ fn a_drift_that_was_not_learned_yet_is_part_of_the_doubt() {
     clock.discipline(&first, 1, (1, 1), SECOND);
     let grown_ns = |secs: i64| clock.to_save("boot", awake(secs * SECOND)).error_bound_ns;
     assert_eq!(grown_ns(11) - grown_ns(1), 2_150_000, "10 s at 215 ppm");
-    // The filter's drift is 50 ppm off the map's own, which stays: both may be right.
+    // The filter's drift differs from the map's by 50 ppm. Both may be right, so the map keeps its own.
     let other = |sigma| {
         let first = Estimate { drift_sigma_ppb: sigma, ..estimate(0) };
         Estimate { map: SharedMap { drift: 50e-6, ..first.map.anchored(SECOND) }, ..first }
@@ -261,7 +261,7 @@ fn a_new_leader_runs_at_one_rate() {
     clock.discipline(&estimate(0), 1, (1, 1), SECOND);
     clock.discipline(&estimate(3_000_000), 2, (1, 1), SECOND);
     let opened = log.elect(&clock, 2, 2 * SECOND);
-    // It was on its way, and stays where it is: 2.7 ms from where it was going.
+    // The slew stops 2.7 ms short of its target.
     assert_eq!((opened.epoch, opened.error_bound_ns), (1, 3_080_000 + 8_000));
     let late_ns = |secs: i64| secs * SECOND - clock.at(secs * SECOND).as_nanos();
     assert_eq!(late_ns(2), -300_000);
@@ -356,12 +356,12 @@ fn whoever_measures_a_map_is_told_when_it_was_set_to_another_time() {
     assert_eq!(clock.set_raw_ns(), 2 * SECOND, "it stepped into an epoch");
     clock.discipline(&estimate(50 * SECOND + 200_000), 2, (1, 1), 3 * SECOND);
     assert_eq!(clock.set_raw_ns(), 2 * SECOND, "it was steered");
-    // A new process that goes on has the same map; one that can't has another.
+    // A new process that continues the clock has the same map, and one that cannot has a new one.
     let saved = clock.to_save("boot", awake(4 * SECOND));
     assert_eq!(resume(Some(&saved), "boot", awake(5 * SECOND)).set_raw_ns(), 2 * SECOND);
     let rebooted = resume(Some(&saved), "other", awake(5 * SECOND));
     assert_eq!(rebooted.set_raw_ns(), 5 * SECOND);
-    // Which then takes the time of a voter.
+    // The rebooted node then adopts a voter's time.
     let mut log = Log::with_epochs(1);
     log.0.doubt = Doubt::default();
     let doubt = Doubt::new(3_000_000, 1_000);

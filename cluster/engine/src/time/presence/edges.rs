@@ -69,7 +69,7 @@ impl Presence {
         Ok(true)
     }
 
-    /// What the summaries say of a room.
+    /// Returns the listeners of a room at each edge, according to the summaries.
     pub fn at_edges(&self, room: &RoomCode) -> Vec<EdgeListeners> {
         let inner = self.lock();
         let summaries = inner.rooms.get(room).into_iter().flat_map(|it| &it.summaries);

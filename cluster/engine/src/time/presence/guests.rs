@@ -1,4 +1,5 @@
-//! Which guests are connected, so that none of them is evicted. Each node counts its own and tells the leader every second.
+//! Tracks which guests are connected, so that none of them is evicted. Each node counts its own and reports them to the leader
+//! every second.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -66,7 +67,8 @@ impl Presence {
         self.lock().guests.reported.insert(guest, now);
     }
 
-    /// Whether a guest is known to be connected to no node. A new leader knows that of nobody until the nodes have reported.
+    /// Whether a guest is known to be connected to no node. On a new leader it is false until the nodes have had time to
+    /// report.
     pub fn is_idle(&self, guest: PersonId, now: Instant) -> bool {
         let is_known = self.lock().known_from.is_none_or(|known_from| known_from <= now);
         is_known && !self.was_connected(guest, GRACE, now)

@@ -12,17 +12,17 @@ use tokio::time::Instant;
 
 use super::{LOOK_FOR, Measured, StreamId};
 
-/// The lead is computed from about this many sites of edges.
+/// The lead time is computed from about this many of the edges' sites. A site is one [`Party`] of listeners.
 pub(super) const SAMPLE_SITES: usize = 1024;
 /// With more direct listeners, a room's lead is computed only as often as they report.
 const CROWD: usize = 500;
 const CROWD_LOOK_FOR: Duration = Duration::from_secs(1);
 
-/// A room that somebody listens to.
+/// The presence in a room that has listeners.
 #[derive(Debug, Default)]
 pub(super) struct Heard {
     pub listeners: BTreeMap<StreamId, Present>,
-    /// By the edge's node id. Boxed, because a map allocates room for eleven values at once.
+    /// Keyed by the edge's node id. The values are boxed, because a B-tree node allocates space for eleven of them at once.
     pub summaries: BTreeMap<u64, Box<PresenceSummary>>,
     /// For each [`person_key`], the number of streams and summaries that have it.
     pub people: BTreeMap<u64, u32>,
@@ -121,7 +121,8 @@ impl Heard {
         )
     }
 
-    /// The highest bitrate that a listener wants of renditions. An older one only says that it plays one.
+    /// The highest rendition bitrate that a listener wants. A listener of an older release only reports that it plays a
+    /// rendition.
     pub fn wanted_kbps(&self) -> Option<u32> {
         let wanted = |listener: &Listener| match (listener.wanted_kbps, listener.kbps) {
             (0, Some(1..)) => u32::MAX,
@@ -130,7 +131,7 @@ impl Heard {
         self.named().map(|(_, listener)| wanted(listener)).max().filter(|kbps| *kbps > 0)
     }
 
-    /// The direct listeners, as they count for the lead.
+    /// The direct listeners, as input for computing the lead time.
     pub fn streams(&self) -> impl Iterator<Item = Stream<'_>> {
         self.listeners.values().map(|Present { listener, measured, reported, .. }| Stream {
             origin: measured.origin,
@@ -146,7 +147,7 @@ impl Heard {
         self.summaries.values().map(|it| it.sites as usize).sum()
     }
 
-    /// About `most` of the edges' sites. Each edge weighs as much as it has sites.
+    /// Samples about `most` of the edges' sites. Each edge is weighted by its number of sites.
     pub fn sample_edges(&self, most: usize) -> impl Iterator<Item = Party> {
         let all = self.edge_sites().max(most);
         let share = move |sites: u32| (sites as usize * most).div_ceil(all);
@@ -159,7 +160,7 @@ impl Heard {
         let audience = cached.unwrap_or_else(|| {
             let mut direct = Party::of_streams(self.streams());
             direct.sort_unstable_by_key(|it| it.need);
-            // Thinned out as much as the edges' sites are.
+            // Sample the direct listeners at the same ratio as the edges' sites.
             let share = (direct.len() * SAMPLE_SITES).div_ceil(self.edge_sites().max(SAMPLE_SITES));
             let sites = resample(&direct, share).copied().chain(self.sample_edges(SAMPLE_SITES));
             (Audience::of_parties(sites.collect()), now)

@@ -1,4 +1,4 @@
-//! How many listen, and what went wrong at them as they report it, summed up for Prometheus.
+//! Prometheus metrics: the number of listeners, and the underruns and gaps that they report.
 
 use jam_proto::wire::v1::Listener;
 use prometheus::{IntGaugeVec, Opts};
@@ -6,7 +6,7 @@ use prometheus::{IntGaugeVec, Opts};
 use super::{Presence, StreamId};
 use crate::metrics::Page;
 
-/// One report adds no more than this, so that a listener who lies can't drown the others.
+/// One report adds at most this much, so that a lying listener cannot drown out the others.
 const PER_REPORT_MAX: u64 = 10;
 
 /// Sums over all listeners that have reported to this node.
@@ -27,17 +27,17 @@ impl Mishaps {
 }
 
 impl StreamId {
-    /// A node's own streams are counted from 0, and never come so far.
+    /// Relayed streams have ids from here on. A node numbers its own streams from 0, and never gets this far.
     const FIRST_PAGE: Self = Self(1 << 63);
 
-    /// Of a web page that some node tells of.
+    /// Returns the id for the stream of a listener whose reports a node relays.
     pub fn of_page(page: u64) -> Self {
         Self(page | Self::FIRST_PAGE.0)
     }
 }
 
 impl Presence {
-    /// Writes the sums.
+    /// Writes the listener metrics.
     pub fn tell(&self, page: &mut Page) {
         let Mishaps { underruns, gaps } = self.lock().mishaps;
         let help = "Times that a listener's sound card got nothing in time.";

@@ -101,7 +101,7 @@ impl Outbox {
         }
     }
 
-    /// The report that takes `bytes` more.
+    /// Returns the report to add `bytes` to, and starts a new one if the last is full.
     fn report(&mut self, bytes: usize) -> &mut EdgePresence {
         if self.pending.is_empty() || self.bytes >= REPORT_BYTES {
             let node = self.node;

@@ -1,4 +1,4 @@
-//! What listeners say when they return after an outage.
+//! Collects what listeners report when they return after an outage.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -103,7 +103,7 @@ fn who_reports_a_need_is_announced_to_as_far_ahead() {
     let slow = ListenerReport { need_ns: Some(85_000_000), changes: 1, ..needs.clone() };
     presence.report(StreamId(1), &code(1), &slow, hears(2), later + LOOK_FOR);
     assert_eq!(lead(room, true, later + LOOK_FOR), 105);
-    // It is remembered from report to report, and fades.
+    // The higher need is remembered across reports, and decays.
     presence.report(StreamId(1), &code(1), &needs, hears(2), later + 2 * LOOK_FOR);
     assert_eq!(lead(room, true, later + 2 * LOOK_FOR), 105);
     let half = later + MINUTE / 2;
@@ -114,7 +114,7 @@ fn who_reports_a_need_is_announced_to_as_far_ahead() {
     assert_eq!(lead(room, true, whole), 65);
 }
 
-/// One round of an edge. Returns how many summaries it sent.
+/// Runs one reporting round of an edge, and returns how many summaries it sent.
 fn round(edge: &Presence, outbox: &mut Outbox, leader: &Presence, now: Instant) -> usize {
     outbox.fill(edge, Duration::ZERO);
     let mut sent = 0;

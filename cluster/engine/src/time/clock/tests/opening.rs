@@ -1,4 +1,4 @@
-//! How a leadership begins where the node's own time can't be continued.
+//! Tests of how a leadership begins if the node's own time cannot be continued.
 
 use jam_proto::sync::floor::AHEAD_MAX;
 use jam_proto::sync::readings::Reading;
@@ -9,12 +9,12 @@ fn at(secs: i64) -> SharedTime {
     SharedTime(Flicks::from_secs(secs).0)
 }
 
-/// A node in a log of one epoch that has lost its saved clock, at raw 0.
+/// A node that has lost its saved clock, at raw time 0, and a log with one epoch.
 fn without_file() -> (NodeClock, Log) {
     (resume(None, "boot", awake(0)), Log::with_epochs(1))
 }
 
-/// Of a node that followed the leader of epoch 1, at raw 0.
+/// The reading, at raw time 0, of a node that followed the leader of epoch 1.
 fn running(log: &Log, secs: i64, bound_ns: i64) -> Reading {
     Reading {
         raw_ns: 0,
@@ -39,7 +39,7 @@ fn another_nodes_time_is_continued() {
     assert_eq!((opened.epoch, opened.floor), (1, at(4000).0));
     assert_eq!((opened.error_bound_ns, opened.drift_bound_ppb), (68_000, 8_000));
     assert_eq!((clock.at(SECOND), opened.since), (at(5001), at(5001).0));
-    // Another one is elected instead: what it has learned is still true.
+    // Another node is elected instead. The adopted time remains valid.
     clock.step_down();
     assert_eq!(clock.epoch(), 1);
     assert!(clock.continues(&log.0, at(4000)));
@@ -51,7 +51,7 @@ fn another_nodes_time_is_continued() {
 #[test]
 fn a_time_that_is_too_doubtful_raises_the_floor() {
     let (clock, log) = without_file();
-    // However distant the voters are.
+    // The distance of the voters does not raise this limit.
     clock.set_round_trip(std::time::Duration::from_millis(150));
     let others = [running(&log, 5000, CONTINUED_BOUND_NS_MAX)];
     let opened = clock.open(&log.0, at(4000), (2, 1), &others, 0);
@@ -65,7 +65,7 @@ fn a_time_that_is_too_doubtful_raises_the_floor() {
 #[test]
 fn a_term_has_one_time_in_an_epoch() {
     let (clock, mut log) = leader_at(0);
-    // It slept, and opens its term anew.
+    // The leader was suspended, and reopens its term.
     let saved = clock.to_save("boot", awake(0));
     let slept = resume(Some(&saved), "another boot", awake(0));
     let others = [running(&log, 5000, 60_000)];
@@ -94,7 +94,7 @@ fn a_wrong_number_carries_nobody_far_ahead() {
     let opened = alone.open(&log.0, last, (2, 1), &[], 5 * SECOND);
     assert_eq!(SharedTime(opened.floor), last + AHEAD_MAX);
     assert_eq!(alone.at(5 * SECOND), last + AHEAD_MAX, "as apply has it");
-    // The others know better.
+    // The readings of the other voters overrule the wrong value.
     let others = [stopped(&log, 3720), stopped(&log, 3721)];
     let opened = clock().open(&log.0, last, (2, 1), &others, 5 * SECOND);
     assert_eq!(SharedTime(opened.floor), at(3721));
