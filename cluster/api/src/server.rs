@@ -10,8 +10,8 @@
 mod answer;
 mod connection;
 mod descriptors;
-mod door;
 mod frames;
+mod limiter;
 mod pings;
 mod proxies;
 mod proxy_header;
@@ -43,11 +43,11 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use connection::Connection;
-use door::Door;
+use limiter::Limiter;
 use pings::{PING_EVERY, PING_TIMEOUT, PingTimer};
 use streams::{Driver, Executor};
 use tasks::Shares;
-use visit::{End, Visit};
+use visit::{CloseReason, Visit};
 
 pub use answer::Answer;
 pub use connection::Caller;
@@ -86,12 +86,12 @@ pub struct Rules {
 pub async fn serve(
     listener: Box<dyn Listener>,
     handler: Handler,
-    lines: Arc<Lines>,
+    budgets: Arc<Lines>,
     rules: Rules,
     clock: Arc<dyn Clock>,
     stop: watch::Receiver<bool>,
 ) {
-    serve_up_to(CLIENTS_MAX, listener, handler, lines, rules, clock, stop).await;
+    serve_up_to(CLIENTS_MAX, listener, handler, budgets, rules, clock, stop).await;
 }
 
 /// Like [`serve`], but with a custom limit on client connections.
@@ -99,33 +99,34 @@ pub async fn serve_up_to(
     clients_max: usize,
     listener: Box<dyn Listener>,
     handler: Handler,
-    lines: Arc<Lines>,
+    budgets: Arc<Lines>,
     rules: Rules,
     clock: Arc<dyn Clock>,
     mut stop: watch::Receiver<bool>,
 ) {
-    let door = Arc::new(Door::new(rules.strangers_per_address, rules.proxies.clone()));
-    door.limit_clients(clients_max);
+    let limiter = Arc::new(Limiter::new(rules.strangers_per_address, rules.proxies.clone()));
+    limiter.limit_clients(clients_max);
     let shares = Arc::new(Shares::new(clock));
-    let server = Arc::new(Server { handler, lines, rules, shares, refusals: LogLimit::default() });
-    let mut served = JoinSet::new();
+    let server =
+        Arc::new(Server { handler, budgets, rules, shares, refusals: LogLimit::default() });
+    let mut connections = JoinSet::new();
     loop {
         let (connection, visit) = tokio::select! {
-            accepted = accept(listener.as_ref(), &door) => accepted,
-            Some(_) = served.join_next() => continue,
+            accepted = accept(listener.as_ref(), &limiter) => accepted,
+            Some(_) = connections.join_next() => continue,
             // An error means that the node is gone, which also stops the server.
             _ = stop.wait_for(|stop| *stop) => break,
         };
-        served.spawn(server.clone().receive(connection, visit, stop.clone()));
+        connections.spawn(server.clone().serve_connection(connection, visit, stop.clone()));
     }
     drop(listener);
-    while served.join_next().await.is_some() {}
+    while connections.join_next().await.is_some() {}
 }
 
 /// The state that all connections of a port share.
 struct Server {
     handler: Handler,
-    lines: Arc<Lines>,
+    budgets: Arc<Lines>,
     rules: Rules,
     shares: Arc<Shares>,
     /// Rate-limits the log lines about refused connections.
@@ -134,7 +135,7 @@ struct Server {
 
 impl Server {
     /// Serves a connection until it is closed.
-    async fn receive(
+    async fn serve_connection(
         self: Arc<Self>,
         mut connection: Connection,
         visit: Arc<Visit>,
@@ -144,9 +145,11 @@ impl Server {
         if is_proxy(&connection) {
             // Learn the client's address first, so that the work is charged to the right address.
             let from = connection.from;
-            let hearing = Box::pin(connection.hear_proxy());
-            let Some(heard) = self.greet(from, hearing, &visit, stop.clone()).await else { return };
-            connection = heard;
+            let reading = Box::pin(connection.read_proxy_header());
+            let Some(proxied) = self.handshake(from, reading, &visit, stop.clone()).await else {
+                return;
+            };
+            connection = proxied;
         }
         let tasks = match is_proxy(&connection) {
             true => self.shares.tasks_of_proxy(visit.clone()),
@@ -158,64 +161,65 @@ impl Server {
         let work = async move {
             if let Some(tls) = &server.rules.tls {
                 let from = connection.from;
-                let shaking = Box::pin(connection.shake_hands(tls));
-                let Some(shaken) = server.greet(from, shaking, &visit, stop.clone()).await else {
+                let accepting = Box::pin(connection.accept_tls(tls));
+                let Some(secured) = server.handshake(from, accepting, &visit, stop.clone()).await
+                else {
                     return;
                 };
-                connection = shaken;
+                connection = secured;
             }
-            server.attend(serving, connection, visit, stop).await;
+            server.serve_until_closed(serving, connection, visit, stop).await;
         };
         // Closing waits for the address's CPU share too. A flood that exceeds it would pile up descriptors that hold no slot.
         tokio::select! {
             biased;
             () = tasks.task(work) => {}
-            () = watched.overdue() => watched.cut(),
+            () = watched.eviction_timeout() => watched.abort(),
         }
     }
 
     /// Awaits a step that precedes HTTP: the PROXY header or the TLS handshake. Returns `None` if the step fails, the
     /// connection has to close, or the node stops.
-    async fn greet(
+    async fn handshake(
         &self,
         from: SocketAddr,
-        greeting: impl Future<Output = io::Result<Connection>>,
+        step: impl Future<Output = io::Result<Connection>>,
         visit: &Visit,
         mut stop: watch::Receiver<bool>,
     ) -> Option<Connection> {
-        let greeted = tokio::select! {
-            greeted = greeting => greeted,
-            _ = visit.ended() => return None,
+        let result = tokio::select! {
+            result = step => result,
+            _ = visit.close_requested() => return None,
             _ = stop.wait_for(|stop| *stop) => return None,
         };
-        let refused = |reason: &io::Error| {
+        let log_refusal = |reason: &io::Error| {
             if reason.kind() == io::ErrorKind::InvalidData && self.refusals.allows(Instant::now()) {
                 tracing::warn!(%from, %reason, "refused a connection");
             }
         };
-        greeted.inspect_err(refused).ok()
+        result.inspect_err(log_refusal).ok()
     }
 
     /// Serves HTTP. If the connection is upgraded, keeps enforcing its limits until it closes.
-    async fn attend(
+    async fn serve_until_closed(
         &self,
         tasks: Tasks,
         connection: Connection,
         visit: Arc<Visit>,
         stop: watch::Receiver<bool>,
     ) {
-        let line = self.lines.open(connection.from);
+        let budget = self.budgets.open(connection.from);
         // Boxed, so that an upgraded connection does not keep the memory for HTTP's state.
-        Box::pin(self.serve_http(tasks, connection, &visit, &line, stop)).await;
+        Box::pin(self.serve_http(tasks, connection, &visit, &budget, stop)).await;
         // The connection is closed by now unless it was upgraded. The task that owns an upgraded connection learns of a
         // shutdown in the same way as a response stream does.
         visit.upgrade();
-        let closing = line.closing();
+        let closing = budget.closing();
         tokio::select! {
-            _ = visit.ended() => {}
+            _ = visit.close_requested() => {}
             () = closing.notified() => {}
         }
-        visit.cut();
+        visit.abort();
     }
 
     /// Serves HTTP until the connection ends, is upgraded or has to close, or the node stops. A graceful shutdown precedes the
@@ -225,39 +229,39 @@ impl Server {
         tasks: Tasks,
         connection: Connection,
         visit: &Visit,
-        line: &Line,
+        budget: &Line,
         mut stop: watch::Receiver<bool>,
     ) {
-        let closing = line.closing();
+        let closing = budget.closing();
         let pings = PingTimer::default();
         let service = self.service(connection.caller(tasks.clone()), pings.clone());
         let mut driver = Driver::new(tasks);
         let protocols = protocols(driver.executor(), pings);
         let serving = protocols.serve_connection_with_upgrades(TokioIo::new(connection), service);
         tokio::pin!(serving);
-        let farewell = async {
+        let shutdown = async {
             tokio::select! {
-                end = visit.ended() => match end {
-                    End::Gone => Farewell::Patient,
-                    end => Farewell::Within(end),
+                reason = visit.close_requested() => match reason {
+                    CloseReason::Gone => Shutdown::Graceful,
+                    reason => Shutdown::WithinGrace(reason),
                 },
-                () = closing.notified() => Farewell::Cut,
-                _ = stop.wait_for(|stop| *stop) => Farewell::Patient,
+                () = closing.notified() => Shutdown::Abort,
+                _ = stop.wait_for(|stop| *stop) => Shutdown::Graceful,
             }
         };
-        let Some(farewell) = driver.drive_until(serving.as_mut(), farewell).await else { return };
-        match farewell {
-            Farewell::Patient => {
+        let Some(shutdown) = driver.drive_until(serving.as_mut(), shutdown).await else { return };
+        match shutdown {
+            Shutdown::Graceful => {
                 serving.as_mut().graceful_shutdown();
                 driver.drive(serving).await;
             }
-            Farewell::Within(end) => {
-                tracing::debug!(?end, "evicting a connection");
+            Shutdown::WithinGrace(reason) => {
+                tracing::debug!(end = ?reason, "evicting a connection");
                 serving.as_mut().graceful_shutdown();
-                let _ = timeout(end.grace(), driver.drive(serving)).await;
-                visit.cut();
+                let _ = timeout(reason.grace(), driver.drive(serving)).await;
+                visit.abort();
             }
-            Farewell::Cut => visit.cut(),
+            Shutdown::Abort => visit.abort(),
         }
     }
 
@@ -281,26 +285,27 @@ impl Server {
             let tasks = client.as_ref().map(|client| client.tasks.clone());
             // Hyper drops the body of a HEAD response only for HTTP/1.
             let is_head = request.method() == Method::HEAD;
-            let answer = handler(request.map(Body::new), client.unwrap_or_else(|| caller.clone()));
+            let response =
+                handler(request.map(Body::new), client.unwrap_or_else(|| caller.clone()));
             async move {
-                let answer = match tasks {
-                    Some(tasks) => tasks.part(answer).await.map(|body| tasks.body(body)),
-                    None => answer.await,
+                let response = match tasks {
+                    Some(tasks) => tasks.part(response).await.map(|body| tasks.body(body)),
+                    None => response.await,
                 };
-                Ok(if is_head { answer.map(|_| Body::empty()) } else { answer })
+                Ok(if is_head { response.map(|_| Body::empty()) } else { response })
             }
         })
     }
 }
 
 /// How a connection is shut down.
-enum Farewell {
+enum Shutdown {
     /// Requests in progress may take as long as they need.
-    Patient,
+    Graceful,
     /// Requests in progress get the grace period of this reason.
-    Within(End),
+    WithinGrace(CloseReason),
     /// The peer does not read, so it would not even receive a GOAWAY.
-    Cut,
+    Abort,
 }
 
 /// Configures HTTP/1 and HTTP/2. Extended CONNECT (RFC 8441) is not offered, because browsers would then open WebSockets as
@@ -319,11 +324,11 @@ fn protocols(executor: Executor, pings: PingTimer) -> Builder<Executor> {
     protocols
 }
 
-async fn accept(listener: &dyn Listener, door: &Arc<Door>) -> (Connection, Arc<Visit>) {
+async fn accept(listener: &dyn Listener, limiter: &Arc<Limiter>) -> (Connection, Arc<Visit>) {
     loop {
-        door.room().await;
+        limiter.wait_for_capacity().await;
         match listener.accept().await {
-            Ok((stream, from)) => match door.arrive(from) {
+            Ok((stream, from)) => match limiter.register(from) {
                 Ok(visit) => return (Connection::new(stream, from, visit.clone()), visit),
                 Err(Full) => tracing::debug!("one address has too many connections"),
             },

@@ -12,7 +12,7 @@ use jam_certs::NodeName;
 use jam_link::tls::Acceptor;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, empty};
 
-use super::frames::Frames;
+use super::frames::FrameParser;
 use super::proxies::Proxies;
 use super::proxy_header;
 use super::slots::Full;
@@ -27,7 +27,7 @@ pub struct Connection {
     stream: jam_world::Stream,
     /// The peer's address, or the client's once a PROXY header has been read.
     pub from: SocketAddr,
-    frames: Frames,
+    frames: FrameParser,
     visit: Arc<Visit>,
     node: Option<NodeName>,
 }
@@ -58,14 +58,14 @@ impl Caller {
 impl Connection {
     /// Wraps a stream that the limiter has registered as `visit`.
     pub fn new(stream: jam_world::Stream, from: SocketAddr, visit: Arc<Visit>) -> Self {
-        Self { stream, from, frames: Frames::new(), visit, node: None }
+        Self { stream, from, frames: FrameParser::new(), visit, node: None }
     }
 
     /// Performs the server's side of the TLS handshake.
     ///
     /// # Errors
     /// The peer does not speak TLS, or presents no acceptable certificate.
-    pub async fn shake_hands(mut self, tls: &Acceptor) -> io::Result<Self> {
+    pub async fn accept_tls(mut self, tls: &Acceptor) -> io::Result<Self> {
         let stream = mem::replace(&mut self.stream, Box::new(empty()));
         let accepted = tls.accept(stream).await?;
         (self.stream, self.node) = (accepted.stream, accepted.node);
@@ -76,13 +76,13 @@ impl Connection {
     ///
     /// # Errors
     /// The header is invalid, or the client has too many connections.
-    pub async fn hear_proxy(mut self) -> io::Result<Self> {
+    pub async fn read_proxy_header(mut self) -> io::Result<Self> {
         let stream = mem::replace(&mut self.stream, Box::new(empty()));
         let (stream, client) = proxy_header::read(stream).await?;
         self.stream = stream;
         if let Some(client) = client {
             let full = |Full| io::Error::from(io::ErrorKind::QuotaExceeded);
-            self.visit.comes_from(client).map_err(full)?;
+            self.visit.set_client_address(client).map_err(full)?;
             self.from = client;
         }
         Ok(self)
@@ -99,21 +99,21 @@ impl Connection {
         write: impl FnOnce(Pin<&mut jam_world::Stream>, &mut Context<'_>) -> Poll<io::Result<usize>>,
     ) -> Poll<io::Result<usize>> {
         if !self.visit.may_write(context) {
-            return Poll::Ready(Err(cut()));
+            return Poll::Ready(Err(aborted()));
         }
         let wrote = ready!(write(Pin::new(&mut self.stream), context))?;
-        self.visit.wrote(wrote);
+        self.visit.record_write(wrote);
         Poll::Ready(Ok(wrote))
     }
 }
 
-fn cut() -> io::Error {
+fn aborted() -> io::Error {
     io::ErrorKind::ConnectionAborted.into()
 }
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        self.visit.leave();
+        self.visit.release();
     }
 }
 
@@ -124,13 +124,13 @@ impl AsyncRead for Connection {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         if !ready!(self.visit.poll_open(context)) {
-            return Poll::Ready(Err(cut()));
+            return Poll::Ready(Err(aborted()));
         }
         let filled = buffer.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
         let bytes = &buffer.filled()[filled..];
-        let price = self.frames.price(bytes);
-        self.visit.read(bytes.len(), price);
+        let cost = self.frames.cost(bytes);
+        self.visit.record_read(bytes.len(), cost);
         Poll::Ready(Ok(()))
     }
 }
@@ -165,14 +165,14 @@ impl AsyncWrite for Connection {
     // With TLS, flushing and shutting down also write.
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         if !self.visit.may_write(context) {
-            return Poll::Ready(Err(cut()));
+            return Poll::Ready(Err(aborted()));
         }
         Pin::new(&mut self.stream).poll_flush(context)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         if !self.visit.may_write(context) {
-            return Poll::Ready(Err(cut()));
+            return Poll::Ready(Err(aborted()));
         }
         Pin::new(&mut self.stream).poll_shutdown(context)
     }

@@ -18,7 +18,7 @@ const RESERVED: u64 = 16_384;
 pub fn reserve_descriptors() {
     // The node still works if either call fails, and logs it when it cannot accept a connection.
     raise_open_files_limit();
-    reserve_open_files(open_files_limit().map_or(RESERVED, |most| most.min(RESERVED)));
+    reserve_open_files(open_files_limit().map_or(RESERVED, |limit| limit.min(RESERVED)));
 }
 
 /// Validates a cap on client connections against the limit that [`reserve_descriptors`] has set.
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_is_large_before_anybody_connects() {
+    fn the_table_is_enlarged_before_any_connection() {
         reserve_descriptors();
         let status = World::real().disk.read(Path::new("/proc/self/status")).expect("Linux");
         let status = String::from_utf8_lossy(&status);

@@ -6,61 +6,61 @@
 
 /// What every HTTP/2 connection begins with (RFC 9113, 3.4).
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-const HEAD_BYTES: usize = 9;
+const HEADER_BYTES: usize = 9;
 const DATA: u8 = 0;
 /// Data frames of at least this size are free, because the network takes longer to carry them than a node takes to read them.
 const DATA_BYTES_FREE: u32 = 1024;
 /// The cost of any frame other than DATA.
-const CONTROL_PRICE: u32 = 8;
+const CONTROL_COST: u32 = 8;
 /// The cost of a small DATA frame.
-const SMALL_DATA_PRICE: u32 = 1;
+const SMALL_DATA_COST: u32 = 1;
 /// The cost of an empty DATA frame.
-const EMPTY_DATA_PRICE: u32 = CONTROL_PRICE;
+const EMPTY_DATA_COST: u32 = CONTROL_COST;
 
 /// The parser's position in the byte stream.
 #[derive(Clone, Copy, Debug)]
-pub enum Frames {
+pub enum FrameParser {
     /// This many bytes of the preface have matched.
     Preface(usize),
     /// This many bytes of a frame header have been read.
-    Head([u8; HEAD_BYTES], usize),
+    Header([u8; HEADER_BYTES], usize),
     /// This many bytes of a frame's payload remain.
     Payload(u32),
     /// The connection does not speak HTTP/2.
     Other,
 }
 
-impl Frames {
+impl FrameParser {
     /// Creates a parser for a new connection.
     pub fn new() -> Self {
         Self::Preface(0)
     }
 
     /// Consumes `bytes`, and returns the cost of the frames whose headers end in them.
-    pub fn price(&mut self, mut bytes: &[u8]) -> u32 {
-        let mut price = 0;
+    pub fn cost(&mut self, mut bytes: &[u8]) -> u32 {
+        let mut cost = 0;
         while !bytes.is_empty() {
             let used = match self {
                 Self::Preface(matched) => {
                     let used = bytes.len().min(PREFACE.len() - *matched);
                     if bytes[..used] != PREFACE[*matched..*matched + used] {
                         *self = Self::Other;
-                        return price;
+                        return cost;
                     }
                     *matched += used;
                     if *matched == PREFACE.len() {
-                        *self = Self::Head([0; HEAD_BYTES], 0);
+                        *self = Self::Header([0; HEADER_BYTES], 0);
                     }
                     used
                 }
-                Self::Head(head, filled) => {
-                    let used = bytes.len().min(HEAD_BYTES - *filled);
-                    head[*filled..*filled + used].copy_from_slice(&bytes[..used]);
+                Self::Header(header, filled) => {
+                    let used = bytes.len().min(HEADER_BYTES - *filled);
+                    header[*filled..*filled + used].copy_from_slice(&bytes[..used]);
                     *filled += used;
-                    if *filled == HEAD_BYTES {
-                        let [high, middle, low, kind, ..] = *head;
+                    if *filled == HEADER_BYTES {
+                        let [high, middle, low, kind, ..] = *header;
                         let length = u32::from_be_bytes([0, high, middle, low]);
-                        price += price_of(kind, length);
+                        cost += cost_of(kind, length);
                         *self = Self::after(length);
                     }
                     used
@@ -72,24 +72,24 @@ impl Frames {
                     *self = Self::after(left);
                     used
                 }
-                Self::Other => return price,
+                Self::Other => return cost,
             };
             bytes = &bytes[used..];
         }
-        price
+        cost
     }
 
     fn after(left: u32) -> Self {
-        if left == 0 { Self::Head([0; HEAD_BYTES], 0) } else { Self::Payload(left) }
+        if left == 0 { Self::Header([0; HEADER_BYTES], 0) } else { Self::Payload(left) }
     }
 }
 
-fn price_of(kind: u8, length: u32) -> u32 {
+fn cost_of(kind: u8, length: u32) -> u32 {
     match (kind, length) {
-        (DATA, 0) => EMPTY_DATA_PRICE,
+        (DATA, 0) => EMPTY_DATA_COST,
         (DATA, DATA_BYTES_FREE..) => 0,
-        (DATA, _) => SMALL_DATA_PRICE,
-        _ => CONTROL_PRICE,
+        (DATA, _) => SMALL_DATA_COST,
+        _ => CONTROL_COST,
     }
 }
 
@@ -111,8 +111,8 @@ mod tests {
     }
 
     #[test]
-    fn data_is_cheap_and_all_else_is_dear() {
-        for (kind, length, price) in [
+    fn data_frames_are_cheap_and_all_others_are_expensive() {
+        for (kind, length, cost) in [
             (0, 16 << 10, 0),
             (0, 1024, 0),
             (0, 1023, 1),
@@ -127,18 +127,18 @@ mod tests {
             (99, 70_000, 8),
         ] {
             let bytes = http2(&[(kind, length)]);
-            assert_eq!(Frames::new().price(&bytes), price, "{kind} {length}");
+            assert_eq!(FrameParser::new().cost(&bytes), cost, "{kind} {length}");
         }
     }
 
     #[test]
-    fn it_does_not_matter_how_the_bytes_come() {
+    fn the_cost_does_not_depend_on_how_the_bytes_are_split() {
         let bytes = http2(&[(4, 18), (6, 8), (0, 300), (8, 4), (0, 0), (1, 40)]);
-        let whole = Frames::new().price(&bytes);
+        let whole = FrameParser::new().cost(&bytes);
         assert_eq!(whole, 8 + 8 + 1 + 8 + 8 + 8);
         for size in 1..40 {
-            let mut frames = Frames::new();
-            let parts = bytes.chunks(size).map(|part| frames.price(part));
+            let mut frames = FrameParser::new();
+            let parts = bytes.chunks(size).map(|part| frames.cost(part));
             assert_eq!(parts.sum::<u32>(), whole, "in parts of {size}");
         }
     }
@@ -146,6 +146,6 @@ mod tests {
     #[test]
     fn nothing_is_counted_in_http_1() {
         let bytes = b"PRI * HTTP/1.1\r\nHost: a\r\n\r\n".repeat(100);
-        assert_eq!(Frames::new().price(&bytes), 0);
+        assert_eq!(FrameParser::new().cost(&bytes), 0);
     }
 }

@@ -106,8 +106,8 @@ mod tests {
 
     #[test]
     fn loopback_is_not_trusted_by_itself() {
-        let nobody: Proxies = "".parse().expect("none");
-        assert!(!nobody.trusts([127, 0, 0, 1].into()) && nobody == Proxies::default());
+        let empty: Proxies = "".parse().expect("none");
+        assert!(!empty.trusts([127, 0, 0, 1].into()) && empty == Proxies::default());
         for wrong in ["10.0.0.0/33", "proxy.example.net", "10.0.0.1:80"] {
             let refusal = wrong.parse::<Proxies>().expect_err(wrong);
             assert!(refusal.contains("10.0.0.0/24"), "{refusal}");

@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, join, split};
 use super::proxies::UNKNOWN;
 
 /// The first byte of the header. HTTP begins with a letter, and TLS with 22.
-const FIRST: u8 = b'\r';
+const FIRST_BYTE: u8 = b'\r';
 /// The length of the header's fixed part, whose last two bytes give the length of the rest.
 const FIXED_BYTES: usize = 16;
 /// The offset of the byte whose low four bits hold the command.
@@ -23,7 +23,7 @@ const LOCAL: u8 = 0;
 /// claim another address in an HTTP header.
 pub async fn read(mut stream: Stream) -> io::Result<(Stream, Option<SocketAddr>)> {
     let first = stream.read_u8().await?;
-    if first != FIRST {
+    if first != FIRST_BYTE {
         let (rest, out) = split(stream);
         return Ok((Box::new(join(Cursor::new([first]).chain(rest), out)), None));
     }
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     /// Returns the client address that `bytes` name, and the bytes after the header.
-    async fn heard(bytes: &[u8]) -> io::Result<(Option<SocketAddr>, Vec<u8>)> {
+    async fn parse(bytes: &[u8]) -> io::Result<(Option<SocketAddr>, Vec<u8>)> {
         let (mut there, here) = tokio::io::duplex(bytes.len());
         there.write_all(bytes).await?;
         drop(there);
@@ -65,35 +65,35 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_proxy_says_for_whom_a_connection_is() {
+    async fn the_header_names_the_client() {
         for (client, proxy) in
             [("198.51.100.7:4711", "10.0.0.1:443"), ("[2001:db8::7]:4711", "[2001:db8::1]:443")]
         {
             let client = address(client);
             let mut bytes = [0; 100];
-            let said = ProxyHeader::with_address(ProxiedAddress::stream(client, address(proxy)));
-            let length = said.encode_to_slice_v2(&mut bytes).expect("room");
+            let header = ProxyHeader::with_address(ProxiedAddress::stream(client, address(proxy)));
+            let length = header.encode_to_slice_v2(&mut bytes).expect("the header fits");
             let all = [&bytes[..length], b"GET / HTTP/1.1"].concat();
-            let (heard, rest) = heard(&all).await.expect("a header");
-            assert_eq!((heard, &rest[..]), (Some(client), &b"GET / HTTP/1.1"[..]));
+            let (named, rest) = parse(&all).await.expect("a header");
+            assert_eq!((named, &rest[..]), (Some(client), &b"GET / HTTP/1.1"[..]));
         }
         // The proxy's own connection, such as a health check.
-        let (client, rest) = heard(b"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0x").await.expect("a header");
+        let (client, rest) = parse(b"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0x").await.expect("a header");
         assert_eq!((client, &rest[..]), (None, &b"x"[..]));
         // For a client that has no IP address.
-        let (client, _) = heard(b"\r\n\r\n\0\r\nQUIT\n\x21\0\0\0x").await.expect("a header");
+        let (client, _) = parse(b"\r\n\r\n\0\r\nQUIT\n\x21\0\0\0x").await.expect("a header");
         assert_eq!(client, Some(address("0.0.0.0:0")));
     }
 
     #[tokio::test]
-    async fn a_connection_without_a_header_stays_whole() {
+    async fn a_connection_without_a_header_loses_no_bytes() {
         for bytes in ["GET / HTTP/1.1\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "\u{16}\u{3}\u{1}"]
         {
-            let (client, rest) = heard(bytes.as_bytes()).await.expect("a connection");
+            let (client, rest) = parse(bytes.as_bytes()).await.expect("a connection");
             assert_eq!((client, &rest[..]), (None, bytes.as_bytes()));
         }
-        let wrong = heard(b"\r\n\r\n\0\r\nQUIT!\x21\x11\0\0").await.expect_err("another signature");
+        let wrong = parse(b"\r\n\r\n\0\r\nQUIT!\x21\x11\0\0").await.expect_err("another signature");
         assert_eq!(wrong.kind(), io::ErrorKind::InvalidData);
-        assert!(heard(b"\r\n\r\n").await.is_err(), "half of one");
+        assert!(parse(b"\r\n\r\n").await.is_err(), "a truncated header");
     }
 }

@@ -25,7 +25,7 @@ pub const STRANGERS_PER_ADDRESS: usize = 256;
 /// How many of the oldest unauthenticated connections are examined for each new one, which bounds the cost of a flood.
 const CANDIDATES_MAX: usize = 128;
 /// When all slots are taken, an unauthenticated connection of this age may be evicted for a new one.
-pub(super) const UNDISTURBED: Duration = Duration::from_secs(1);
+pub(super) const EVICTION_AGE_MIN: Duration = Duration::from_secs(1);
 
 /// What a connection has authenticated as.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,9 +47,9 @@ pub struct Full;
 pub struct Slots<V> {
     per_address: Option<usize>,
     proxies: Proxies,
-    next: u64,
+    next_number: u64,
     /// Keyed by slot number, and so in order of arrival.
-    strangers: BTreeMap<u64, Stranger<V>>,
+    unauthenticated: BTreeMap<u64, Unauthenticated<V>>,
     /// The number of unauthenticated connections of each address prefix.
     prefixes: BTreeMap<Prefix, usize>,
     clients: usize,
@@ -58,9 +58,9 @@ pub struct Slots<V> {
 }
 
 #[derive(Debug)]
-struct Stranger<V> {
+struct Unauthenticated<V> {
     prefix: Prefix,
-    came: Instant,
+    accepted_at: Instant,
     visit: V,
 }
 
@@ -85,8 +85,8 @@ impl<V> Slots<V> {
         Self {
             per_address,
             proxies,
-            next: 0,
-            strangers: BTreeMap::new(),
+            next_number: 0,
+            unauthenticated: BTreeMap::new(),
             prefixes: BTreeMap::new(),
             clients: 0,
             clients_max: CLIENTS_MAX,
@@ -95,45 +95,47 @@ impl<V> Slots<V> {
     }
 
     /// Returns when one more unauthenticated connection can be accepted, whose address is not known yet.
-    pub fn room_at(&self, now: Instant) -> Instant {
-        self.next_to_go().next().map_or(now, |(_, oldest)| oldest.came + UNDISTURBED)
+    pub fn capacity_at(&self, now: Instant) -> Instant {
+        self.eviction_order()
+            .next()
+            .map_or(now, |(_, oldest)| oldest.accepted_at + EVICTION_AGE_MIN)
     }
 
     /// Registers an unauthenticated connection. Returns its slot, and the connection that was evicted for it, if any.
     ///
     /// # Errors
     /// The address has reached its limit of unauthenticated connections.
-    pub fn arrive(
+    pub fn register(
         &mut self,
         from: SocketAddr,
         visit: V,
         now: Instant,
     ) -> Result<(Slot, Option<V>), Full> {
-        let prefix = self.enter_prefix(from)?;
-        let mut goes = None;
-        let number = self.next_to_go().next().map(|(number, _)| *number);
-        if let Some(oldest) = number.and_then(|number| self.strangers.remove(&number)) {
-            self.leave_prefix(oldest.prefix);
-            goes = Some(oldest.visit);
+        let prefix = self.count_address(from)?;
+        let mut evicted = None;
+        let number = self.eviction_order().next().map(|(number, _)| *number);
+        if let Some(oldest) = number.and_then(|number| self.unauthenticated.remove(&number)) {
+            self.uncount_address(oldest.prefix);
+            evicted = Some(oldest.visit);
         }
-        let number = self.next;
-        self.next += 1;
-        self.strangers.insert(number, Stranger { prefix, came: now, visit });
-        Ok((Slot { number, who: Who::Stranger }, goes))
+        let number = self.next_number;
+        self.next_number += 1;
+        self.unauthenticated.insert(number, Unauthenticated { prefix, accepted_at: now, visit });
+        Ok((Slot { number, who: Who::Stranger }, evicted))
     }
 
     /// Moves an unauthenticated connection to the client address that a proxy has reported.
     ///
     /// # Errors
     /// That address has reached its limit of unauthenticated connections.
-    pub fn comes_from(&mut self, slot: &Slot, from: SocketAddr) -> Result<(), Full> {
-        if !self.strangers.contains_key(&slot.number) {
+    pub fn set_client_address(&mut self, slot: &Slot, from: SocketAddr) -> Result<(), Full> {
+        if !self.unauthenticated.contains_key(&slot.number) {
             return Ok(());
         }
-        let prefix = self.enter_prefix(from)?;
-        if let Some(stranger) = self.strangers.get_mut(&slot.number) {
-            let proxy = mem::replace(&mut stranger.prefix, prefix);
-            self.leave_prefix(proxy);
+        let prefix = self.count_address(from)?;
+        if let Some(entry) = self.unauthenticated.get_mut(&slot.number) {
+            let proxy = mem::replace(&mut entry.prefix, prefix);
+            self.uncount_address(proxy);
         }
         Ok(())
     }
@@ -150,22 +152,22 @@ impl<V> Slots<V> {
             (_, Who::Client) => self.clients += 1,
             (_, Who::Node) => self.nodes += 1,
         }
-        self.give_up(slot);
+        self.remove_from_pool(slot);
         slot.who = who;
         Ok(())
     }
 
     /// Frees the slot of a closed or evicted connection.
-    pub fn leave(&mut self, slot: &Slot) {
-        self.give_up(slot);
+    pub fn release(&mut self, slot: &Slot) {
+        self.remove_from_pool(slot);
     }
 
-    fn give_up(&mut self, slot: &Slot) {
+    fn remove_from_pool(&mut self, slot: &Slot) {
         match slot.who {
             // An evicted connection has already been removed.
             Who::Stranger => {
-                if let Some(stranger) = self.strangers.remove(&slot.number) {
-                    self.leave_prefix(stranger.prefix);
+                if let Some(entry) = self.unauthenticated.remove(&slot.number) {
+                    self.uncount_address(entry.prefix);
                 }
             }
             Who::Client => self.clients -= 1,
@@ -175,16 +177,16 @@ impl<V> Slots<V> {
 
     /// Returns the unauthenticated connections of which one must be evicted before `from` can connect: its own, if it is at its
     /// limit. The list is empty if a slot is free.
-    pub fn crowding(&self, from: SocketAddr) -> Vec<V>
+    pub fn eviction_candidates(&self, from: SocketAddr) -> Vec<V>
     where
         V: Clone,
     {
         if !self.is_at_limit(from) {
-            let oldest = self.next_to_go().take(CANDIDATES_MAX);
+            let oldest = self.eviction_order().take(CANDIDATES_MAX);
             return oldest.map(|(_, it)| it.visit.clone()).collect();
         }
         let prefix = Prefix::of(from.ip());
-        self.strangers
+        self.unauthenticated
             .values()
             .filter(|it| it.prefix == prefix)
             .map(|it| it.visit.clone())
@@ -193,17 +195,19 @@ impl<V> Slots<V> {
 
     /// While all slots are taken, yields the unauthenticated connections of the address that is furthest above its share, or
     /// all of them if no address is. The oldest come first.
-    fn next_to_go(&self) -> impl Iterator<Item = (&u64, &Stranger<V>)> {
-        let is_full = self.strangers.len() >= STRANGERS_MAX;
+    fn eviction_order(&self) -> impl Iterator<Item = (&u64, &Unauthenticated<V>)> {
+        let is_full = self.unauthenticated.len() >= STRANGERS_MAX;
         let candidates = is_full.then(|| {
             let above = self.prefixes.iter().filter(|(_, count)| **count > STRANGERS_PER_ADDRESS);
             let crowded = above.max_by_key(|(_, count)| **count).map(|(prefix, _)| *prefix);
-            self.strangers.iter().filter(move |(_, it)| crowded.is_none_or(|of| of == it.prefix))
+            self.unauthenticated
+                .iter()
+                .filter(move |(_, it)| crowded.is_none_or(|of| of == it.prefix))
         });
         candidates.into_iter().flatten()
     }
 
-    fn enter_prefix(&mut self, from: SocketAddr) -> Result<Prefix, Full> {
+    fn count_address(&mut self, from: SocketAddr) -> Result<Prefix, Full> {
         if self.is_at_limit(from) {
             return Err(Full);
         }
@@ -218,7 +222,7 @@ impl<V> Slots<V> {
         limit.is_some_and(|limit| count >= limit)
     }
 
-    fn leave_prefix(&mut self, prefix: Prefix) {
+    fn uncount_address(&mut self, prefix: Prefix) {
         if let Entry::Occupied(mut present) = self.prefixes.entry(prefix) {
             *present.get_mut() -= 1;
             if *present.get() == 0 {
@@ -243,7 +247,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_address_has_its_share_of_strangers() {
+    async fn unauthenticated_connections_are_limited_per_address() {
         let now = Instant::now();
         for (given, first, same, other, share) in [
             (Some(256), "10.0.0.1", "::ffff:10.0.0.1", "10.0.0.2", 256),
@@ -252,99 +256,110 @@ mod tests {
         ] {
             let mut slots = Slots::new(given, Proxies::default());
             let mut held: Vec<Slot> = (0..share)
-                .map(|_| slots.arrive(address(first), (), now).expect("its share").0)
+                .map(|_| slots.register(address(first), (), now).expect("within the limit").0)
                 .collect();
-            assert_eq!(slots.arrive(address(same), (), now), Err(Full), "{same}");
-            assert!(slots.arrive(address(other), (), now).is_ok(), "{other}");
-            slots.admit(&mut held[0], Who::Client).expect("a place");
-            assert!(slots.arrive(address(same), (), now).is_ok(), "a client is no stranger");
-            slots.leave(&held[1]);
-            assert!(slots.arrive(address(same), (), now).is_ok(), "one has left");
+            assert_eq!(slots.register(address(same), (), now), Err(Full), "{same}");
+            assert!(slots.register(address(other), (), now).is_ok(), "{other}");
+            slots.admit(&mut held[0], Who::Client).expect("a slot");
+            assert!(
+                slots.register(address(same), (), now).is_ok(),
+                "a client does not count as unauthenticated"
+            );
+            slots.release(&held[1]);
+            assert!(slots.register(address(same), (), now).is_ok(), "a slot was released");
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_proxy_has_no_share_and_those_behind_it_have() {
+    async fn the_limit_applies_to_the_clients_of_a_proxy_and_not_to_the_proxy() {
         let now = Instant::now();
         let mut slots = Slots::new(Some(3), "10.0.0.1".parse().expect("a proxy"));
-        let mut come = || slots.arrive(address("10.0.0.1"), (), now).expect("a place").0;
-        let came: Vec<Slot> = (0..10).map(|_| come()).collect();
+        let mut connect = || slots.register(address("10.0.0.1"), (), now).expect("a slot").0;
+        let held: Vec<Slot> = (0..10).map(|_| connect()).collect();
         let client = address("192.0.2.1");
-        for slot in &came[..3] {
-            assert_eq!(slots.comes_from(slot, client), Ok(()));
+        for slot in &held[..3] {
+            assert_eq!(slots.set_client_address(slot, client), Ok(()));
         }
-        assert_eq!(slots.comes_from(&came[3], client), Err(Full));
-        assert_eq!(slots.arrive(client, (), now), Err(Full), "nor without the proxy");
-        slots.leave(&came[0]);
-        assert_eq!(slots.comes_from(&came[3], client), Ok(()));
-        came[1..].iter().for_each(|slot| slots.leave(slot));
+        assert_eq!(slots.set_client_address(&held[3], client), Err(Full));
+        assert_eq!(slots.register(client, (), now), Err(Full), "nor without the proxy");
+        slots.release(&held[0]);
+        assert_eq!(slots.set_client_address(&held[3], client), Ok(()));
+        held[1..].iter().for_each(|slot| slots.release(slot));
         assert!(slots.prefixes.is_empty());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn this_machine_may_fill_the_place_for_strangers() {
+    async fn without_a_limit_one_address_may_take_all_unauthenticated_slots() {
         let mut slots = Slots::new(None, Proxies::default());
         let now = Instant::now();
         for _ in 0..STRANGERS_MAX {
-            assert!(slots.arrive(address("127.0.0.1"), (), now).is_ok());
+            assert!(slots.register(address("127.0.0.1"), (), now).is_ok());
         }
-        assert_eq!(slots.arrive(address("127.0.0.1"), (), now).map(|(_, goes)| goes), Ok(Some(())));
+        assert_eq!(
+            slots.register(address("127.0.0.1"), (), now).map(|(_, evicted)| evicted),
+            Ok(Some(()))
+        );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_address_above_its_share_makes_room_for_itself_and_for_others() {
+    async fn an_address_above_its_share_is_evicted_first() {
         let mut slots = Slots::new(None, Proxies::default());
         let now = Instant::now();
         let crowded = ip(1);
-        slots.arrive(ip(0), 0, now).expect("a slot");
+        slots.register(ip(0), 0, now).expect("a slot");
         for number in 1..STRANGERS_MAX {
-            assert_eq!(slots.arrive(crowded, number, now).expect("a slot").1, None);
+            assert_eq!(slots.register(crowded, number, now).expect("a slot").1, None);
         }
-        assert!(!slots.crowding(ip(2)).contains(&0));
-        let mut evicted = |from| slots.arrive(from, 0, now).expect("a slot").1;
+        assert!(!slots.eviction_candidates(ip(2)).contains(&0));
+        let mut evicted = |from| slots.register(from, 0, now).expect("a slot").1;
         assert_eq!([crowded, ip(2), crowded].map(&mut evicted), [1, 2, 3].map(Some));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_came_first_makes_room_and_clients_stay() {
+    async fn the_oldest_unauthenticated_connection_is_evicted_and_clients_stay() {
         let mut slots = Slots::new(None, Proxies::default());
         let now = Instant::now();
-        let (mut client, _) = slots.arrive(ip(0), 0, now).expect("a place");
-        slots.admit(&mut client, Who::Client).expect("a place");
-        let came: Vec<Slot> = (1..=STRANGERS_MAX)
-            .map(|number| slots.arrive(ip(number), number, now).expect("a place").0)
+        let (mut client, _) = slots.register(ip(0), 0, now).expect("a slot");
+        slots.admit(&mut client, Who::Client).expect("a slot");
+        let held: Vec<Slot> = (1..=STRANGERS_MAX)
+            .map(|number| slots.register(ip(number), number, now).expect("a slot").0)
             .collect();
-        let later = now + UNDISTURBED / 2;
-        assert_eq!(slots.room_at(later), now + UNDISTURBED, "nobody is sent away at once");
-        let (_, goes) = slots.arrive(ip(2000), 2000, now + UNDISTURBED).expect("a place");
-        assert_eq!(goes, Some(1));
+        let later = now + EVICTION_AGE_MIN / 2;
+        assert_eq!(
+            slots.capacity_at(later),
+            now + EVICTION_AGE_MIN,
+            "a new connection is not evicted"
+        );
+        let (_, evicted) = slots.register(ip(2000), 2000, now + EVICTION_AGE_MIN).expect("a slot");
+        assert_eq!(evicted, Some(1));
         // The evicted connection closes later.
-        slots.leave(&came[0]);
-        assert_eq!(slots.strangers.len(), STRANGERS_MAX);
-        slots.leave(&came[1]);
-        assert_eq!(slots.room_at(later), later);
+        slots.release(&held[0]);
+        assert_eq!(slots.unauthenticated.len(), STRANGERS_MAX);
+        slots.release(&held[1]);
+        assert_eq!(slots.capacity_at(later), later);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn clients_and_nodes_have_places_of_their_own() {
+    async fn clients_and_nodes_have_separate_pools() {
         let mut slots = Slots::new(None, Proxies::default());
         let now = Instant::now();
         let mut enter = |who| {
-            let (mut slot, _) = slots.arrive(ip(1), (), now).expect("a place");
+            let (mut slot, _) = slots.register(ip(1), (), now).expect("a slot");
             let admitted = slots.admit(&mut slot, who);
             if admitted.is_err() {
-                slots.leave(&slot);
+                slots.release(&slot);
             }
             admitted.map(|()| slot)
         };
         let clients: Vec<Slot> =
-            (0..CLIENTS_MAX).map(|_| enter(Who::Client).expect("in")).collect();
+            (0..CLIENTS_MAX).map(|_| enter(Who::Client).expect("a slot")).collect();
         assert_eq!(enter(Who::Client), Err(Full));
-        let mut nodes: Vec<Slot> = (0..NODES_MAX).map(|_| enter(Who::Node).expect("in")).collect();
+        let mut nodes: Vec<Slot> =
+            (0..NODES_MAX).map(|_| enter(Who::Node).expect("a slot")).collect();
         assert_eq!(enter(Who::Node), Err(Full));
         slots.admit(&mut nodes[0], Who::Client).expect("it stays a node");
-        slots.leave(&clients[0]);
-        slots.leave(&nodes[0]);
+        slots.release(&clients[0]);
+        slots.release(&nodes[0]);
         assert_eq!((slots.clients, slots.nodes), (CLIENTS_MAX - 1, NODES_MAX - 1));
     }
 }

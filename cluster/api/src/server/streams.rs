@@ -200,46 +200,48 @@ mod tests {
     use tokio::sync::{mpsc, oneshot};
     use tokio::task;
 
-    use super::super::door::Door;
+    use super::super::limiter::Limiter;
     use super::super::proxies::Proxies;
     use super::super::tasks::Shares;
     use super::*;
 
     fn driver() -> Driver {
-        let door = Door::new(None, Proxies::default());
+        let limiter = Limiter::new(None, Proxies::default());
         let from = ([192, 0, 2, 1], 1).into();
-        let visit = Arc::new(door).arrive(from).expect("a place");
+        let visit = Arc::new(limiter).register(from).expect("a slot");
         Driver::new(Arc::new(Shares::new(World::real().clock)).tasks(from, visit))
     }
 
     #[tokio::test]
     async fn one_stream_at_a_time_shares_the_task_of_its_connection() {
         let mut driver = driver();
-        let (tell, mut told) = mpsc::unbounded_channel();
+        let (sender, mut task_ids) = mpsc::unbounded_channel();
         let executor = driver.executor();
         let connection = async move {
             let mut shares_task = async |until: Option<oneshot::Receiver<()>>| {
-                let tell = tell.clone();
+                let sender = sender.clone();
                 executor.execute(async move {
-                    tell.send(task::id()).expect("the connection listens");
+                    sender.send(task::id()).expect("the connection listens");
                     if let Some(until) = until {
                         let _ = until.await;
                     }
                 });
-                told.recv().await == Some(task::id())
+                task_ids.recv().await == Some(task::id())
             };
             let (end_first, until) = oneshot::channel();
             assert!(shares_task(Some(until)).await);
-            assert!(!shares_task(None).await, "the first one has the place");
+            assert!(!shares_task(None).await, "the first one has the slot");
             drop(end_first);
             task::yield_now().await;
             assert!(shares_task(None).await, "it is free again");
         };
-        tokio::spawn(async move { driver.drive(pin!(connection)).await }).await.expect("it holds");
+        tokio::spawn(async move { driver.drive(pin!(connection)).await })
+            .await
+            .expect("the assertions hold");
     }
 
     #[tokio::test]
-    async fn a_stream_that_never_rests_lets_its_connection_and_other_tasks_go_on() {
+    async fn a_busy_stream_starves_neither_its_connection_nor_other_tasks() {
         let mut driver = driver();
         let (held, dropped) = oneshot::channel::<()>();
         let executor = driver.executor();
@@ -257,20 +259,20 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_end_comes_while_a_connection_is_busy() {
+    async fn the_end_future_is_polled_while_a_connection_is_busy() {
         let mut driver = driver();
-        let (end, ended) = oneshot::channel();
+        let (end, end_signal) = oneshot::channel();
         let busy = poll_fn(|context| {
             context.waker().wake_by_ref();
             Poll::<()>::Pending
         });
         tokio::spawn(async move { end.send(7) });
-        assert_eq!(driver.drive_until(pin!(busy), ended).await, Some(Ok(7)));
+        assert_eq!(driver.drive_until(pin!(busy), end_signal).await, Some(Ok(7)));
         assert_eq!(driver.drive_until(pin!(async {}), pending::<()>()).await, None);
     }
 
     #[tokio::test]
-    async fn a_connection_is_polled_whenever_it_is_driven_anew() {
+    async fn each_call_of_drive_polls_the_connection() {
         let mut driver = driver();
         assert!(driver.drive(pin!(pending::<()>())).now_or_never().is_none());
         assert!(driver.drive(pin!(async {})).now_or_never().is_some());

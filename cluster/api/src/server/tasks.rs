@@ -22,7 +22,7 @@ use super::visit::Visit;
 use account::Account;
 pub(crate) use shares::Holder;
 pub use shares::Shares;
-use steps::{Pieces, Task};
+use steps::{MeteredBody, Task};
 
 impl Shares {
     /// Returns the task runner for a connection from `from`.
@@ -56,7 +56,7 @@ impl Tasks {
 
     /// Wraps `body` so that its frames are produced within this CPU share, whichever task polls it.
     pub fn body(&self, body: Body) -> Body {
-        Body::new(Pieces::new(self.0.clone(), body))
+        Body::new(MeteredBody::new(self.0.clone(), body))
     }
 
     /// From now on these tasks are charged to a device and its `group`, and no longer to their address.

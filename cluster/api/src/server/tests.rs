@@ -36,9 +36,9 @@ const GOAWAY: u8 = 7;
 type Accepted = (Stream, SocketAddr);
 
 #[derive(Debug)]
-struct Line(mpsc::UnboundedSender<DuplexStream>);
+struct MemoryNet(mpsc::UnboundedSender<DuplexStream>);
 
-impl Net for Line {
+impl Net for MemoryNet {
     fn dial(&self, _: String) -> BoxFuture<'static, io::Result<Stream>> {
         let (here, there) = duplex(64 << 10);
         let sent = self.0.send(there);
@@ -51,7 +51,7 @@ impl Net for Line {
     }
 
     fn listen(&self, _: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>> {
-        unreachable!("the door has its listener")
+        unreachable!("the server already has its listener")
     }
 }
 
@@ -71,12 +71,12 @@ impl Listener for Incoming {
 }
 
 /// A server that runs until this is dropped.
-struct Open {
+struct TestServer {
     world: World,
     _stop: watch::Sender<bool>,
 }
 
-impl Open {
+impl TestServer {
     fn new() -> Self {
         Self::for_address([127, 0, 0, 1])
     }
@@ -84,16 +84,16 @@ impl Open {
     /// Starts a server whose connections all come from `from`.
     fn for_address(from: [u8; 4]) -> Self {
         let access = Access { token: Some(TOKEN.to_owned()), ..Access::default() };
-        let took = async |request: axum::extract::Request| {
+        let count_bytes = async |request: axum::extract::Request| {
             let body = to_bytes(request.into_body(), usize::MAX).await.expect("a body");
             format!("{} bytes", body.len())
         };
         let router = Router::new()
             .route("/readyz", get(async || "ready"))
-            .route("/bytes", post(took))
+            .route("/bytes", post(count_bytes))
             .route("/never", get(std::future::pending::<&str>))
-            .route("/echo", get(upgraded::answer))
-            .route("/pour", get(upgraded::answer));
+            .route("/echo", get(upgraded::respond))
+            .route("/pour", get(upgraded::respond));
         let router = guarded(router, &access);
         let (dial, incoming) = mpsc::unbounded_channel();
         let (stop, stopped) = watch::channel(false);
@@ -105,7 +105,7 @@ impl Open {
             World::real().clock,
             stopped,
         ));
-        Self { world: World { net: Arc::new(Line(dial)), ..World::real() }, _stop: stop }
+        Self { world: World { net: Arc::new(MemoryNet(dial)), ..World::real() }, _stop: stop }
     }
 
     fn client(&self) -> Channel {
@@ -115,7 +115,7 @@ impl Open {
 
     /// Opens a connection and sends `bytes`.
     async fn raw(&self, bytes: &[u8]) -> Stream {
-        let mut stream = self.world.net.dial(String::new()).await.expect("a line");
+        let mut stream = self.world.net.dial(String::new()).await.expect("a connection");
         stream.write_all(bytes).await.expect("sent");
         stream
     }
@@ -151,7 +151,7 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
 }
 
 /// Answers pings like an idle client until the server closes the connection. Returns the types of the frames received.
-async fn stay(stream: &mut Stream) -> Vec<u8> {
+async fn idle_until_closed(stream: &mut Stream) -> Vec<u8> {
     let mut kinds = Vec::new();
     let mut head = [0; 9];
     while stream.read_exact(&mut head).await.is_ok() {
@@ -172,7 +172,7 @@ async fn stay(stream: &mut Stream) -> Vec<u8> {
 }
 
 /// Sends a request with the token.
-async fn ask(
+async fn send_request(
     client: &Channel,
     request: http::request::Builder,
     body: Body,
@@ -180,31 +180,31 @@ async fn ask(
     let request = request.header("authorization", AUTHORIZATION);
     let request: Request<tonic::body::Body> =
         request.body(tonic::body::Body::new(body)).expect("a request");
-    let response = client.clone().oneshot(request).await.expect("an answer");
+    let response = client.clone().oneshot(request).await.expect("a response");
     let status = response.status();
     let body = to_bytes(Body::new(response.into_body()), usize::MAX).await.expect("a body");
     (status, String::from_utf8_lossy(&body).into_owned())
 }
 
 async fn is_served(client: &Channel) -> bool {
-    ask(client, Request::get("http://localhost/readyz"), Body::empty()).await.1 == "ready"
+    send_request(client, Request::get("http://localhost/readyz"), Body::empty()).await.1 == "ready"
 }
 
 /// Puts the admission check in front of the routes.
-fn guarded(pages: Router, access: &Access) -> Handler {
+fn guarded(routes: Router, access: &Access) -> Handler {
     // Without a token, a request with `X-Forwarded-For` is served only with `--open-access`.
     let exceptions = Exceptions { open_access: access.token.is_none(), ..Exceptions::default() };
     Admission::new(access, Serves::ALL, exceptions)
-        .guard(move |request| pages.clone().oneshot(request))
+        .guard(move |request| routes.clone().oneshot(request))
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_shows_nothing_is_sent_away() {
-    let door = Open::new();
+async fn a_connection_that_does_not_authenticate_is_closed() {
+    let server = TestServer::new();
     let opening = [PREFACE, &frame(SETTINGS, 0, 0, &[])].concat();
     let began = Instant::now();
-    let said = stay(&mut door.raw(&opening).await).await;
-    assert!(said.contains(&GOAWAY), "it is told: {said:?}");
+    let received = idle_until_closed(&mut server.raw(&opening).await).await;
+    assert!(received.contains(&GOAWAY), "no GOAWAY among {received:?}");
     assert!(began.elapsed() < Duration::from_secs(11), "{:?}", began.elapsed());
     for held in [
         "",
@@ -213,7 +213,7 @@ async fn who_shows_nothing_is_sent_away() {
         "GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n",
     ] {
         let began = Instant::now();
-        let mut stream = door.raw(held.as_bytes()).await;
+        let mut stream = server.raw(held.as_bytes()).await;
         // An error also means that the connection is closed.
         let _ = stream.read_to_end(&mut Vec::new()).await;
         assert!(began.elapsed() < Duration::from_secs(11), "{held:?}: {:?}", began.elapsed());
@@ -222,46 +222,46 @@ async fn who_shows_nothing_is_sent_away() {
 
 #[tokio::test(start_paused = true)]
 async fn strangers_shut_nobody_out() {
-    let door = Open::new();
-    let client = door.client();
+    let server = TestServer::new();
+    let client = server.client();
     assert!(is_served(&client).await);
-    let mut strangers = Vec::new();
+    let mut unauthenticated = Vec::new();
     for _ in 0..STRANGERS_MAX {
-        strangers.push(door.raw(PREFACE).await);
+        unauthenticated.push(server.raw(PREFACE).await);
     }
     let began = Instant::now();
     for _ in 0..10 {
-        strangers.push(door.raw(PREFACE).await);
-        assert!(is_served(&door.client()).await, "a newcomer");
-        assert!(is_served(&client).await, "who was in before");
+        unauthenticated.push(server.raw(PREFACE).await);
+        assert!(is_served(&server.client()).await, "a new client");
+        assert!(is_served(&client).await, "an established client");
     }
-    assert!(began.elapsed() < Duration::from_secs(5), "before they go by themselves");
+    assert!(began.elapsed() < Duration::from_secs(5), "before the authentication timeout");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_client_that_asks_nothing_is_told_to_go() {
-    let door = Open::new();
-    let mut waits = door.raw_client("/never").await;
-    let waits = tokio::spawn(async move { stay(&mut waits).await });
-    let client = door.client();
+async fn an_idle_client_gets_a_goaway() {
+    let server = TestServer::new();
+    let mut waiting = server.raw_client("/never").await;
+    let waiting = tokio::spawn(async move { idle_until_closed(&mut waiting).await });
+    let client = server.client();
     assert!(is_served(&client).await);
     // The connection is closed as idle, so the next request opens another one.
     tokio::time::sleep(Duration::from_secs(3600)).await;
     assert!(is_served(&client).await);
-    assert!(!waits.is_finished(), "what waits for an answer stays");
+    assert!(!waiting.is_finished(), "a connection with a request in progress stays open");
     let began = Instant::now();
-    let said = stay(&mut door.raw_client("/readyz").await).await;
-    assert!(said.contains(&GOAWAY), "it is told: {said:?}");
+    let received = idle_until_closed(&mut server.raw_client("/readyz").await).await;
+    assert!(received.contains(&GOAWAY), "no GOAWAY among {received:?}");
     assert_eq!(began.elapsed().as_secs(), 600);
 }
 
 #[tokio::test(start_paused = true)]
 async fn unanswered_pings_end_grpc_soon_and_a_download_late() {
-    let door = Open::new();
+    let server = TestServer::new();
     let grpc = [&[0x83, 0x86, 0x84, 0, 12][..], b"content-type", &[16], b"application/grpc"];
     for (more, secs) in [(frame(1, 5, 3, &grpc.concat()), 10), (Vec::new(), 1210)] {
         let began = Instant::now();
-        let mut stream = door.raw_client("/never").await;
+        let mut stream = server.raw_client("/never").await;
         stream.write_all(&more).await.expect("sent");
         // An error also means that the connection is closed.
         let _ = stream.read_to_end(&mut Vec::new()).await;
@@ -271,15 +271,15 @@ async fn unanswered_pings_end_grpc_soon_and_a_download_late() {
 
 #[tokio::test(start_paused = true)]
 async fn a_flood_of_cheap_frames_ends_its_connection() {
-    let door = Open::new();
+    let server = TestServer::new();
     for (kind, stream, payload) in
         [(PING, 0, &[0; 8][..]), (SETTINGS, 0, &[]), (8, 0, &[0, 0, 0, 1]), (2, 3, &[0; 5])]
     {
-        let (mut read, mut write) = tokio::io::split(door.raw_client("/never").await);
+        let (mut read, mut write) = tokio::io::split(server.raw_client("/never").await);
         let reading = tokio::spawn(async move {
-            let mut said = Vec::new();
-            let _ = read.read_to_end(&mut said).await;
-            said
+            let mut received = Vec::new();
+            let _ = read.read_to_end(&mut received).await;
+            received
         });
         let one = frame(kind, 0, stream, payload);
         let mut sent = 0;
@@ -287,26 +287,30 @@ async fn a_flood_of_cheap_frames_ends_its_connection() {
         while sent < 100_000 && write.write_all(&one).await.is_ok() {
             sent += 1;
         }
-        let said = reading.await.expect("read");
+        let received = reading.await.expect("read");
         assert!((8_000..20_000).contains(&sent), "{sent} frames of kind {kind}");
         let goaway = frame(GOAWAY, 0, 0, &[0; 8]);
-        assert!(said.windows(5).any(|bytes| bytes == &goaway[..5]), "kind {kind} is told");
+        assert!(
+            received.windows(5).any(|bytes| bytes == &goaway[..5]),
+            "no GOAWAY for kind {kind}"
+        );
     }
-    assert!(is_served(&door.client()).await);
+    assert!(is_served(&server.client()).await);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_busy_client_never_meets_the_limits() {
-    let door = Open::new();
-    let client = door.client();
-    let upload =
-        |bytes: usize| ask(&client, Request::post("http://localhost/bytes"), vec![7; bytes].into());
+    let server = TestServer::new();
+    let client = server.client();
+    let upload = |bytes: usize| {
+        send_request(&client, Request::post("http://localhost/bytes"), vec![7; bytes].into())
+    };
     // Upload songs while sending a thousand small requests at a time, all over one connection.
     let songs = join_all((0..8).map(|_| upload(8 << 20)));
     let small = async {
         for _ in 0..20 {
-            for (status, said) in join_all((0..1000).map(upload)).await {
-                assert_eq!(status, StatusCode::OK, "{said}");
+            for (status, received) in join_all((0..1000).map(upload)).await {
+                assert_eq!(status, StatusCode::OK, "{received}");
             }
         }
     };
@@ -317,9 +321,9 @@ async fn a_busy_client_never_meets_the_limits() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_connection_has_so_many_requests_in_a_second() {
-    let door = Open::new();
-    let client = door.client();
+async fn the_request_rate_of_a_connection_is_limited() {
+    let server = TestServer::new();
+    let client = server.client();
     assert!(is_served(&client).await);
     let began = Instant::now();
     for _ in 0..60 {

@@ -12,23 +12,23 @@ use jam_people::tokens::LastToken;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::door::Door;
-use super::slots::{Full, Slot, UNDISTURBED, Who};
+use super::limiter::Limiter;
+use super::slots::{EVICTION_AGE_MIN, Full, Slot, Who};
 
 /// A connection must authenticate within this time.
-const STRANGER_TIMEOUT: Duration = Duration::from_secs(10);
+const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(10);
 /// A client's connection is closed after this long without a request. The client can reconnect when it needs to.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long an evicted connection may wait for its turn to close in an orderly way.
 pub(super) const EVICTION_TIMEOUT: Duration = Duration::from_secs(1);
 /// The most that an unauthenticated connection may send. It covers some headers, plus the part of a body that was in flight
 /// when the request was refused: one HTTP/2 window of 1 MiB.
-const STRANGER_BYTES_MAX: usize = 2 << 20;
+const UNAUTHENTICATED_BYTES_MAX: usize = 2 << 20;
 
 /// The frame budget gains one unit in this time, or 16,000 per second. `frames.rs` defines what frames cost.
 const FRAME_EVERY: Duration = Duration::from_nanos(62_500);
 /// Allows 500 control frames. A client begins with five or six.
-const STRANGER_FRAMES_BURST: u32 = 4_000;
+const UNAUTHENTICATED_FRAMES_BURST: u32 = 4_000;
 /// Allows 8,000 control frames. A client that cancels 512 streams sends that many.
 const FRAMES_BURST: u32 = 64_000;
 /// What a request adds to the frame budget: twice the cost of its headers, its end, a reset and the window updates for its
@@ -36,7 +36,7 @@ const FRAMES_BURST: u32 = 64_000;
 const FRAMES_PER_REQUEST: u32 = 64;
 /// This many response bytes add one unit to the frame budget, so one window update per 4 KiB is free. Frames hold 16 KiB, and a
 /// careless client sends two updates for each.
-const ANSWER_BYTES_PER_FRAME: usize = 512;
+const RESPONSE_BYTES_PER_FRAME: usize = 512;
 /// On an upgraded connection, this many bytes cost as much as a small DATA frame, which allows 256 KB per second and a burst of
 /// 1 MB. The protocol is not parsed here. A WebSocket frame has at least six bytes (RFC 6455, 5.2).
 const UPGRADED_BYTES_PER_FRAME: usize = 16;
@@ -45,14 +45,14 @@ const UPGRADED_BYTES_PER_FRAME: usize = 16;
 const REQUEST_EVERY: Duration = Duration::from_micros(500);
 const REQUESTS_BURST: u32 = 4_000;
 /// This many response bytes in one write earn a request. A client that fetches audio is limited by its CPU share instead.
-const ANSWER_BYTES_PER_REQUEST: usize = 16 << 10;
+const RESPONSE_BYTES_PER_REQUEST: usize = 16 << 10;
 /// An unauthenticated connection only needs to ask whether the node is ready.
-const STRANGER_REQUEST_EVERY: Duration = Duration::from_millis(50);
-const STRANGER_REQUESTS_BURST: u32 = 32;
+const UNAUTHENTICATED_REQUEST_EVERY: Duration = Duration::from_millis(50);
+const UNAUTHENTICATED_REQUESTS_BURST: u32 = 32;
 
 /// Why a connection is closed. The names of the variants appear in the debug log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum End {
+pub enum CloseReason {
     /// It has already closed.
     Gone,
     /// It did not authenticate in time.
@@ -69,7 +69,7 @@ pub enum End {
     Full,
 }
 
-impl End {
+impl CloseReason {
     /// How long requests in progress may take to finish.
     pub fn grace(self) -> Duration {
         match self {
@@ -81,7 +81,7 @@ impl End {
     }
 
     /// Whether the server stops reading from the connection.
-    fn is_deaf(self) -> bool {
+    fn stops_reading(self) -> bool {
         matches!(self, Self::Frames | Self::Bytes)
     }
 }
@@ -90,7 +90,7 @@ impl End {
 pub struct Visit {
     /// The last access token that the connection has presented.
     pub last_token: LastToken,
-    door: Arc<Door>,
+    limiter: Arc<Limiter>,
     state: Mutex<State>,
     changed: Notify,
     evicted: Notify,
@@ -98,55 +98,59 @@ pub struct Visit {
     reader: AtomicWaker,
     /// Wakes the task that writes to the connection.
     writer: AtomicWaker,
-    is_cut: AtomicBool,
+    is_aborted: AtomicBool,
 }
 
 struct State {
     /// `None` once the connection has been closed or evicted.
     slot: Option<Slot>,
-    came: Instant,
+    accepted_at: Instant,
     who: Who,
     /// The number of requests whose responses are in progress.
-    open: usize,
-    has_asked: bool,
+    open_requests: usize,
+    has_had_request: bool,
     is_upgraded: bool,
-    quiet_since: Instant,
-    bytes: usize,
+    last_active: Instant,
+    unauthenticated_bytes: usize,
     frames: Bucket,
     requests: Bucket,
-    end: Option<End>,
+    close_reason: Option<CloseReason>,
 }
 
 impl Visit {
     /// Creates the state of an unauthenticated connection. The caller assigns its slot with [`Visit::set_slot`].
-    pub(super) fn new(door: Arc<Door>, now: Instant) -> Self {
+    pub(super) fn new(limiter: Arc<Limiter>, now: Instant) -> Self {
         let state = State {
             slot: None,
-            came: now,
+            accepted_at: now,
             who: Who::Stranger,
-            open: 0,
-            has_asked: false,
+            open_requests: 0,
+            has_had_request: false,
             is_upgraded: false,
-            quiet_since: now,
-            bytes: 0,
-            frames: Bucket::new(STRANGER_FRAMES_BURST, FRAME_EVERY, now),
-            requests: Bucket::new(STRANGER_REQUESTS_BURST, STRANGER_REQUEST_EVERY, now),
-            end: None,
+            last_active: now,
+            unauthenticated_bytes: 0,
+            frames: Bucket::new(UNAUTHENTICATED_FRAMES_BURST, FRAME_EVERY, now),
+            requests: Bucket::new(
+                UNAUTHENTICATED_REQUESTS_BURST,
+                UNAUTHENTICATED_REQUEST_EVERY,
+                now,
+            ),
+            close_reason: None,
         };
         Self {
             last_token: LastToken::default(),
-            door,
+            limiter,
             state: Mutex::new(state),
             changed: Notify::new(),
             evicted: Notify::new(),
             reader: AtomicWaker::new(),
             writer: AtomicWaker::new(),
-            is_cut: AtomicBool::new(false),
+            is_aborted: AtomicBool::new(false),
         }
     }
 
     /// Assigns the connection's slot.
-    pub(super) fn takes(&self, slot: Slot) {
+    pub(super) fn set_slot(&self, slot: Slot) {
         self.state().slot = Some(slot);
     }
 
@@ -154,10 +158,10 @@ impl Visit {
     ///
     /// # Errors
     /// That address has reached its limit of unauthenticated connections.
-    pub(super) fn comes_from(&self, from: SocketAddr) -> Result<(), Full> {
-        self.door.evict_idle(from, Instant::now());
+    pub(super) fn set_client_address(&self, from: SocketAddr) -> Result<(), Full> {
+        self.limiter.evict_idle(from, Instant::now());
         match &self.state().slot {
-            Some(slot) => self.door.comes_from(slot, from),
+            Some(slot) => self.limiter.set_client_address(slot, from),
             None => Ok(()),
         }
     }
@@ -167,17 +171,17 @@ impl Visit {
     ///
     /// # Errors
     /// No slot is free for a connection of this class.
-    pub fn enter(self: &Arc<Self>, who: Who, price: u32) -> Result<(Open, Duration), Full> {
+    pub fn enter(self: &Arc<Self>, who: Who, cost: u32) -> Result<(Open, Duration), Full> {
         let now = Instant::now();
         let state = &mut *self.state();
         if state.who != who
             && let Some(slot) = &mut state.slot
         {
             let was = state.who;
-            state.who = match self.door.admit(slot, who) {
+            state.who = match self.limiter.admit(slot, who) {
                 Ok(who) => who,
                 Err(Full) => {
-                    self.set_end(state, End::Full);
+                    self.set_close_reason(state, CloseReason::Full);
                     return Err(Full);
                 }
             };
@@ -189,14 +193,14 @@ impl Visit {
         }
         let wait = match state.who {
             Who::Node => Duration::ZERO,
-            Who::Stranger => state.requests.reserve(price, now),
+            Who::Stranger => state.requests.reserve(cost, now),
             Who::Client => {
                 state.frames.earn(FRAMES_PER_REQUEST, now);
-                state.requests.reserve(price, now)
+                state.requests.reserve(cost, now)
             }
         };
-        state.open += 1;
-        state.has_asked = true;
+        state.open_requests += 1;
+        state.has_had_request = true;
         Ok((Open(self.clone()), wait))
     }
 
@@ -204,22 +208,23 @@ impl Visit {
     /// hello.
     pub(super) fn idle_since(&self, now: Instant) -> Option<Instant> {
         let state = self.state();
-        let is_served = state.has_asked && !state.is_upgraded;
-        let is_idle = state.open == 0 && (is_served || now >= state.came + UNDISTURBED);
-        is_idle.then_some(state.quiet_since)
+        let is_served = state.has_had_request && !state.is_upgraded;
+        let is_idle =
+            state.open_requests == 0 && (is_served || now >= state.accepted_at + EVICTION_AGE_MIN);
+        is_idle.then_some(state.last_active)
     }
 
     /// Whether the connection has made a request.
-    pub(super) fn has_asked(&self) -> bool {
-        self.state().has_asked
+    pub(super) fn has_had_request(&self) -> bool {
+        self.state().has_had_request
     }
 
     /// Frees the slot and closes the connection, unless it has authenticated in the meantime.
     pub(super) fn evict(&self) {
         let state = &mut *self.state();
         if let Some(slot) = state.slot.take_if(|slot| slot.who() == Who::Stranger) {
-            self.door.leave(&slot);
-            self.set_end(state, End::MakesRoom);
+            self.limiter.release(&slot);
+            self.set_close_reason(state, CloseReason::MakesRoom);
         }
     }
 
@@ -229,31 +234,31 @@ impl Visit {
     }
 
     /// Counts received bytes, whose frames have the given cost.
-    pub(super) fn read(&self, bytes: usize, price: u32) {
+    pub(super) fn record_read(&self, bytes: usize, cost: u32) {
         let state = &mut *self.state();
         if state.who == Who::Node {
             return;
         }
         if state.who == Who::Stranger {
-            state.bytes += bytes;
-            if state.bytes > STRANGER_BYTES_MAX {
-                self.set_end(state, End::Bytes);
+            state.unauthenticated_bytes += bytes;
+            if state.unauthenticated_bytes > UNAUTHENTICATED_BYTES_MAX {
+                self.set_close_reason(state, CloseReason::Bytes);
             }
         }
-        let price = match state.is_upgraded {
+        let cost = match state.is_upgraded {
             // No read is large enough for the quotient to overflow a `u32`.
             true => bytes.div_ceil(UPGRADED_BYTES_PER_FRAME) as u32,
-            false => price,
+            false => cost,
         };
-        if price == 0 {
+        if cost == 0 {
             return;
         }
         let now = Instant::now();
         if state.is_upgraded {
-            state.quiet_since = now;
+            state.last_active = now;
         }
-        if !state.frames.take(price, now) {
-            self.set_end(state, End::Frames);
+        if !state.frames.take(cost, now) {
+            self.set_close_reason(state, CloseReason::Frames);
         }
     }
 
@@ -262,75 +267,75 @@ impl Visit {
     pub(super) fn upgrade(&self) {
         let state = &mut *self.state();
         state.is_upgraded = true;
-        state.quiet_since = Instant::now();
+        state.last_active = Instant::now();
     }
 
     /// Counts sent bytes, which replenish a client's budgets.
-    pub(super) fn wrote(&self, bytes: usize) {
+    pub(super) fn record_write(&self, bytes: usize) {
         // No write is large enough for the quotient to overflow a `u32`.
-        let earned = (bytes / ANSWER_BYTES_PER_FRAME) as u32;
+        let earned = (bytes / RESPONSE_BYTES_PER_FRAME) as u32;
         if earned > 0 {
             let state = &mut *self.state();
             if state.who == Who::Client {
                 let now = Instant::now();
                 state.frames.earn(earned, now);
-                state.requests.earn((bytes / ANSWER_BYTES_PER_REQUEST) as u32, now);
+                state.requests.earn((bytes / RESPONSE_BYTES_PER_REQUEST) as u32, now);
             }
         }
     }
 
     /// Waits until the connection has to close or has closed, and returns the reason.
-    pub(super) async fn ended(&self) -> End {
+    pub(super) async fn close_requested(&self) -> CloseReason {
         loop {
             let now = Instant::now();
-            let look_at = {
+            let check_at = {
                 let state = &mut *self.state();
-                match state.due(now) {
-                    Ok(look_at) => look_at,
-                    Err(end) => return *state.end.insert(end),
+                match state.next_check(now) {
+                    Ok(check_at) => check_at,
+                    Err(reason) => return *state.close_reason.insert(reason),
                 }
             };
             tokio::select! {
                 () = self.changed.notified() => {}
-                () = sleep_until(look_at) => {}
+                () = sleep_until(check_at) => {}
             }
         }
     }
 
     /// Waits until the connection has been evicted and its time to close has run out.
-    pub(super) async fn overdue(&self) {
+    pub(super) async fn eviction_timeout(&self) {
         self.evicted.notified().await;
         sleep(EVICTION_TIMEOUT).await;
     }
 
     /// Asks the connection to close.
-    pub(super) fn end(&self, end: End) {
-        self.set_end(&mut self.state(), end);
+    pub(super) fn close(&self, reason: CloseReason) {
+        self.set_close_reason(&mut self.state(), reason);
     }
 
-    fn set_end(&self, state: &mut State, end: End) {
-        if end == End::MakesRoom {
+    fn set_close_reason(&self, state: &mut State, reason: CloseReason) {
+        if reason == CloseReason::MakesRoom {
             self.evicted.notify_one();
         }
-        if state.end.is_none() {
-            state.end = Some(end);
+        if state.close_reason.is_none() {
+            state.close_reason = Some(reason);
             self.changed.notify_one();
         }
     }
 
     /// Notes that the connection has closed, and frees its slot.
-    pub(super) fn leave(&self) {
+    pub(super) fn release(&self) {
         let state = &mut *self.state();
         if let Some(slot) = state.slot.take() {
-            self.door.leave(&slot);
+            self.limiter.release(&slot);
         }
-        state.end = Some(End::Gone);
+        state.close_reason = Some(CloseReason::Gone);
         self.changed.notify_one();
     }
 
     /// Makes all pending and future reads and writes fail.
-    pub(super) fn cut(&self) {
-        self.is_cut.store(true, Ordering::Release);
+    pub(super) fn abort(&self) {
+        self.is_aborted.store(true, Ordering::Release);
         self.reader.wake();
         self.writer.wake();
     }
@@ -339,11 +344,11 @@ impl Visit {
     /// connection, stays pending until it is aborted.
     pub(super) fn poll_open(&self, context: &Context<'_>) -> Poll<bool> {
         self.reader.register(context.waker());
-        if self.is_cut() {
+        if self.is_aborted() {
             return Poll::Ready(false);
         }
-        match self.state().end {
-            Some(end) if end.is_deaf() => Poll::Pending,
+        match self.state().close_reason {
+            Some(reason) if reason.stops_reading() => Poll::Pending,
             _ => Poll::Ready(true),
         }
     }
@@ -351,11 +356,11 @@ impl Visit {
     /// Returns whether writing may continue, and arranges for the task to be woken by an abort.
     pub(super) fn may_write(&self, context: &Context<'_>) -> bool {
         self.writer.register(context.waker());
-        !self.is_cut()
+        !self.is_aborted()
     }
 
-    fn is_cut(&self) -> bool {
-        self.is_cut.load(Ordering::Acquire)
+    fn is_aborted(&self) -> bool {
+        self.is_aborted.load(Ordering::Acquire)
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -365,17 +370,19 @@ impl Visit {
 
 impl State {
     /// Returns when to check the timeouts again, or why the connection has to close now.
-    fn due(&self, now: Instant) -> Result<Instant, End> {
-        if let Some(end) = self.end {
-            return Err(end);
+    fn next_check(&self, now: Instant) -> Result<Instant, CloseReason> {
+        if let Some(reason) = self.close_reason {
+            return Err(reason);
         }
-        let (at, end) = match self.who {
-            Who::Stranger => (self.came + STRANGER_TIMEOUT, End::Late),
-            Who::Client if self.open == 0 => (self.quiet_since + IDLE_TIMEOUT, End::Idle),
+        let (at, reason) = match self.who {
+            Who::Stranger => (self.accepted_at + AUTHENTICATION_TIMEOUT, CloseReason::Late),
+            Who::Client if self.open_requests == 0 => {
+                (self.last_active + IDLE_TIMEOUT, CloseReason::Idle)
+            }
             // Requests end too often to wake the waiting task each time, so it checks periodically.
-            Who::Client | Who::Node => (now + IDLE_TIMEOUT, End::Idle),
+            Who::Client | Who::Node => (now + IDLE_TIMEOUT, CloseReason::Idle),
         };
-        if at > now { Ok(at) } else { Err(end) }
+        if at > now { Ok(at) } else { Err(reason) }
     }
 }
 
@@ -385,7 +392,7 @@ pub struct Open(Arc<Visit>);
 impl Drop for Open {
     fn drop(&mut self) {
         let state = &mut *self.0.state();
-        state.open -= 1;
-        state.quiet_since = Instant::now();
+        state.open_requests -= 1;
+        state.last_active = Instant::now();
     }
 }

@@ -23,7 +23,7 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of rooms that are checked, and their proposals awaited, before the job yields.
-const AT_ONCE: usize = 64;
+const BATCH_ROOMS: usize = 64;
 
 /// When rooms expire.
 #[derive(Clone, Copy, Debug)]
@@ -86,7 +86,7 @@ impl Job for ExpireRooms {
         let mut rooms = state.rooms().peekable();
         while leader.has(Self::NEEDS) && rooms.peek().is_some() {
             let mut proposals = Vec::new();
-            for (code, room) in rooms.by_ref().take(AT_ONCE) {
+            for (code, room) in rooms.by_ref().take(BATCH_ROOMS) {
                 let due =
                     expiry.due(&state, room, clock.now(), || presence.people(code, Instant::now()));
                 proposals.extend(due.map(|op| group.propose(op, PROPOSE_TIMEOUT)));

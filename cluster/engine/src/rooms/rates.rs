@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn who_sends_without_waiting_is_told_to_wait_and_nobody_else() {
+    fn only_the_session_that_exceeds_its_burst_has_to_wait() {
         let rates = Rates::default();
         let now = Instant::now();
         for _ in 0..COMMANDS.burst {

@@ -11,11 +11,11 @@ use crate::rooms::watch::WatchHub;
 use crate::task::poll;
 
 /// Checks every second for watchers and connections that have stopped reading, and logs the counted evictions.
-pub async fn drop_slow(hub: Arc<WatchHub>, lines: Arc<Lines>, metrics: Arc<Metrics>) {
+pub async fn drop_slow(hub: Arc<WatchHub>, budgets: Arc<Lines>, metrics: Arc<Metrics>) {
     loop {
         poll::pause(Duration::from_secs(1)).await;
         metrics.slow_watchers(hub.drop_slow(Instant::now()));
-        metrics.stuck_connections(lines.end_stuck(Instant::now()));
+        metrics.stuck_connections(budgets.end_stuck(Instant::now()));
         metrics.evictions.log();
     }
 }

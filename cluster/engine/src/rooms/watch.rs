@@ -89,18 +89,18 @@ struct Inner {
     /// The room of each batch, oldest first. It decides whose oldest batch is dropped when there are too many.
     order: VecDeque<RoomCode>,
     /// The progress of all watchers. Entries of those that have left are removed lazily.
-    watchers: Vec<Weak<Mutex<Pace>>>,
+    watchers: Vec<Weak<Mutex<Progress>>>,
     watching: usize,
 }
 
 /// Whether a watcher keeps up.
 #[derive(Debug, Default)]
-enum Pace {
+enum Progress {
     /// It has requested the next message.
     #[default]
-    Waits,
+    Waiting,
     /// It was handed a message, and has not requested the next one since.
-    Takes(Instant),
+    Reading(Instant),
     /// It took too long to read a message.
     Dropped,
 }
@@ -120,7 +120,7 @@ struct RoomFeed {
 #[derive(Debug)]
 pub struct Subscription {
     hub: Arc<WatchHub>,
-    pace: Arc<Mutex<Pace>>,
+    progress: Arc<Mutex<Progress>>,
     room: RoomCode,
     began: Instant,
     waiter: Waiter,
@@ -146,12 +146,12 @@ impl WatchHub {
     /// it requests its next message.
     pub fn drop_slow(&self, now: Instant) -> u64 {
         let mut dropped = 0;
-        self.lock().watchers.retain(|pace| {
-            let Some(pace) = pace.upgrade() else { return false };
-            let mut pace = lock(&pace);
-            let slow = matches!(*pace, Pace::Takes(since) if now >= since + SLOW_TIMEOUT);
+        self.lock().watchers.retain(|progress| {
+            let Some(progress) = progress.upgrade() else { return false };
+            let mut progress = lock(&progress);
+            let slow = matches!(*progress, Progress::Reading(since) if now >= since + SLOW_TIMEOUT);
             if slow {
-                *pace = Pace::Dropped;
+                *progress = Progress::Dropped;
                 dropped += 1;
             }
             !slow
@@ -164,13 +164,13 @@ impl WatchHub {
     pub fn subscribe(self: &Arc<Self>, room: &RoomCode, revision: Revision) -> Subscription {
         let mut inner = self.lock();
         inner.watching += 1;
-        let pace = Arc::<Mutex<Pace>>::default();
-        inner.watchers.push(Arc::downgrade(&pace));
+        let progress = Arc::<Mutex<Progress>>::default();
+        inner.watchers.push(Arc::downgrade(&progress));
         let feed = inner.feeds.entry(room.clone()).or_insert_with(|| RoomFeed::at(revision.0));
         feed.watching += 1;
         Subscription {
             hub: Arc::clone(self),
-            pace,
+            progress,
             room: room.clone(),
             began: Instant::now(),
             waiter: feed.waiters.join(),
@@ -341,30 +341,30 @@ impl Subscription {
 
     /// Notes that the watcher requests its next message. Returns false if it has been dropped in the meantime.
     pub fn asked(&self) -> bool {
-        let mut pace = lock(&self.pace);
-        if matches!(*pace, Pace::Dropped) {
+        let mut progress = lock(&self.progress);
+        if matches!(*progress, Progress::Dropped) {
             return false;
         }
-        *pace = Pace::Waits;
+        *progress = Progress::Waiting;
         true
     }
 
     /// Returns a callback for when the watcher reads a part of its current message. Each call restarts the timeout.
     pub fn takes_on(&self) -> impl Fn() + Send + use<> {
-        let pace = Arc::clone(&self.pace);
+        let progress = Arc::clone(&self.progress);
         move || {
-            let mut pace = lock(&pace);
-            if matches!(*pace, Pace::Takes(_)) {
-                *pace = Pace::Takes(Instant::now());
+            let mut progress = lock(&progress);
+            if matches!(*progress, Progress::Reading(_)) {
+                *progress = Progress::Reading(Instant::now());
             }
         }
     }
 
     /// Notes that the watcher was handed a message, which starts the timeout.
     pub fn given(&self) {
-        let mut pace = lock(&self.pace);
-        if matches!(*pace, Pace::Waits) {
-            *pace = Pace::Takes(Instant::now());
+        let mut progress = lock(&self.progress);
+        if matches!(*progress, Progress::Waiting) {
+            *progress = Progress::Reading(Instant::now());
         }
     }
 

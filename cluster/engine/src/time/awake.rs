@@ -16,7 +16,7 @@ pub struct Awake {
 
 impl Awake {
     /// Older releases saved BOOTTIME minus the raw clock, which NTP usually moves by up to 500 ppm. This allows for twice that.
-    const STEERED_PPM_MAX: u64 = 1000;
+    const SLEW_PPM_MAX: u64 = 1000;
     /// The tolerance for reading the two clocks one after the other. No suspend is this short.
     const READING_NS_MAX: u64 = 20_000_000;
     /// A thread may be preempted between two readings, so the quickest of this many attempts is used.
@@ -51,8 +51,8 @@ impl Awake {
     /// Whether the machine was suspended between `earlier`, which must be from the same boot, and this sample.
     pub fn slept_since(&self, earlier: &Self) -> bool {
         // `earlier` may have been read from disk, so it can hold any values.
-        let steered_ns = self.raw_ns.abs_diff(earlier.raw_ns) / 1_000_000 * Self::STEERED_PPM_MAX;
-        self.ahead_ns.abs_diff(earlier.ahead_ns) > Self::READING_NS_MAX + steered_ns
+        let slewed_ns = self.raw_ns.abs_diff(earlier.raw_ns) / 1_000_000 * Self::SLEW_PPM_MAX;
+        self.ahead_ns.abs_diff(earlier.ahead_ns) > Self::READING_NS_MAX + slewed_ns
     }
 }
 
@@ -61,16 +61,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_suspend_is_seen_and_ntp_is_not() {
+    fn a_suspend_is_detected_and_an_ntp_slew_is_not() {
         let evening = Awake { raw_ns: 1_000_000_000, ahead_ns: 7 };
-        let steered = Awake { raw_ns: 3_601_000_000_000, ahead_ns: 1_800_000_000 };
-        assert!(!steered.slept_since(&evening), "500 ppm for an hour");
+        let slewed = Awake { raw_ns: 3_601_000_000_000, ahead_ns: 1_800_000_000 };
+        assert!(!slewed.slept_since(&evening), "500 ppm for an hour");
         let slept = Awake { raw_ns: 2_000_000_000, ahead_ns: 3_000_000_000 };
         assert!(slept.slept_since(&evening), "three seconds of sleep within a second");
     }
 
     #[test]
-    fn what_a_disk_says_of_an_earlier_look_may_be_anything() {
+    fn extreme_values_from_disk_do_not_overflow() {
         let now = Awake { raw_ns: 1, ahead_ns: 1 };
         assert!(now.slept_since(&Awake { raw_ns: 1, ahead_ns: i64::MIN }));
         now.slept_since(&Awake { raw_ns: i64::MIN, ahead_ns: i64::MAX });

@@ -26,10 +26,10 @@ use contact::Contact;
 pub(crate) use contact::FAILOVER_MAX;
 pub use following::Learned;
 pub use state::{CONTINUED_BOUND_NS_MAX, continued_bound_ns_max};
-use state::{Lead, State};
+use state::{Role, State};
 
 /// How often the baseline for detecting a suspend is renewed, because NTP keeps steering one of the two clocks.
-const LOOK_EVERY_NS: i64 = 1_000_000_000;
+const BASELINE_EVERY_NS: i64 = 1_000_000_000;
 /// The shared time at which a new cluster starts. It is not 0, so that instants shortly before it are still ordinary numbers.
 const ORIGIN: SharedTime = SharedTime(Flicks::from_secs(3600).0);
 
@@ -40,9 +40,9 @@ pub struct NodeClock {
     state: ArcSwap<State>,
     /// Serializes changes to the state.
     writing: Mutex<()>,
-    broken: watch::Sender<u64>,
+    suspends: watch::Sender<u64>,
     /// The baseline for detecting a suspend. It is about a second old at most, provided that it is checked every second.
-    awake: ArcSwap<Awake>,
+    baseline: ArcSwap<Awake>,
     contact: Contact,
 }
 
@@ -55,11 +55,11 @@ impl NodeClock {
         boot_id: &str,
         now: Awake,
     ) -> Self {
-        let looks = [now, now.against_raw_clock(machine.as_ref())];
+        let samples = [now, now.against_raw_clock(machine.as_ref())];
         let continued = saved.filter(|saved| {
             !boot_id.is_empty()
                 && saved.boot_id == boot_id
-                && looks.iter().any(|look| !look.slept_since(&saved.awake()))
+                && samples.iter().any(|sample| !sample.slept_since(&saved.awake()))
                 && saved.raw_ns <= now.raw_ns
         });
         let state = match continued {
@@ -73,11 +73,11 @@ impl NodeClock {
                 epoch: saved.epoch,
                 last_epoch: saved.last_epoch.max(saved.epoch),
                 doubt: Doubt::new(saved.error_bound_ns, saved.drift_bound_ppb),
-                sure_raw_ns: saved.raw_ns,
+                measured_raw_ns: saved.raw_ns,
                 term: saved.term,
                 reference: saved.reference.into(),
-                heard: saved.reference.into(),
-                lead: Lead::Following,
+                latest: saved.reference.into(),
+                role: Role::Following,
                 has_run_on: false,
                 bound_ns_max: CONTINUED_BOUND_NS_MAX,
             },
@@ -91,11 +91,11 @@ impl NodeClock {
                 epoch: 0,
                 last_epoch: saved.map_or(0, |saved| saved.last_epoch.max(saved.epoch)),
                 doubt: Doubt::UNKNOWN,
-                sure_raw_ns: now.raw_ns,
+                measured_raw_ns: now.raw_ns,
                 term: 0,
                 reference: Succession::default(),
-                heard: Succession::default(),
-                lead: Lead::Following,
+                latest: Succession::default(),
+                role: Role::Following,
                 has_run_on: false,
                 bound_ns_max: CONTINUED_BOUND_NS_MAX,
             },
@@ -104,8 +104,8 @@ impl NodeClock {
             machine,
             state: ArcSwap::from_pointee(state),
             writing: Mutex::new(()),
-            broken: watch::Sender::new(0),
-            awake: ArcSwap::from_pointee(now),
+            suspends: watch::Sender::new(0),
+            baseline: ArcSwap::from_pointee(now),
             contact: Contact::default(),
         }
     }
@@ -140,20 +140,20 @@ impl NodeClock {
     /// `i64::MAX` if nothing is known. Checks for a suspend first.
     pub fn error_bound_ns(&self) -> i64 {
         self.notices_sleep();
-        self.state.load().doubt_at(self.raw_ns()).bound_ns
+        self.state.load().error_to_latest_at(self.raw_ns()).bound_ns
     }
 
     /// Returns the term of the leader that the error bound refers to, or 0 if there is none. That is the last leader whose
     /// `ClockEpoch` was applied, or whose time this clock already follows.
     pub fn bound_term(&self) -> u64 {
         let state = self.state.load();
-        state.heard.term.max(state.term)
+        state.latest.term.max(state.term)
     }
 
     /// Takes the succession of leaders from the code that applies the log. It is cheap if nothing has changed.
     pub fn hear(&self, succession: &Succession) {
-        if self.state.load().heard != *succession {
-            self.change(|state| state.hear(succession));
+        if self.state.load().latest != *succession {
+            self.change(|state| state.note_succession(succession));
         }
     }
 
@@ -177,9 +177,9 @@ impl NodeClock {
     /// Returns the term in which this clock is the reference, if it is. Checks for a suspend first.
     pub fn leads_in(&self) -> Option<u64> {
         self.notices_sleep();
-        match self.state.load().lead {
-            Lead::Leads(term) => Some(term).filter(|_| !self.has_lapsed()),
-            Lead::Following | Lead::Opening => None,
+        match self.state.load().role {
+            Role::Leading(term) => Some(term).filter(|_| !self.has_lapsed()),
+            Role::Following | Role::Opening => None,
         }
     }
 
@@ -187,31 +187,31 @@ impl NodeClock {
     pub fn leads_at(&self, term: u64) -> Option<(u64, SharedTime)> {
         self.notices_sleep();
         let state = self.state.load();
-        let leads = state.lead == Lead::Leads(term) && state.epoch > 0 && !self.has_lapsed();
+        let leads = state.role == Role::Leading(term) && state.epoch > 0 && !self.has_lapsed();
         leads.then(|| (state.epoch, state.map.at(self.raw_ns())))
     }
 
     /// The number of suspends detected so far.
-    fn sleeps(&self) -> u64 {
-        *self.broken.borrow()
+    fn suspend_count(&self) -> u64 {
+        *self.suspends.borrow()
     }
 
     /// Starts watching for a suspend.
     pub fn watch_for_sleep(&self) -> SleepWatch<'_> {
         self.notices_sleep();
-        SleepWatch { clock: self, sleeps: self.sleeps() }
+        SleepWatch { clock: self, suspend_count: self.suspend_count() }
     }
 
     /// Subscribes to the number of detected suspends.
     pub fn broken(&self) -> watch::Receiver<u64> {
-        self.broken.subscribe()
+        self.suspends.subscribe()
     }
 
     /// Returns the state to save for the next start.
     pub fn to_save(&self, boot_id: &str, now: Awake) -> Saved {
         let state = self.state.load();
         // The leaders after the reference are left out, because they are applied from the log again.
-        let doubt = state.own_doubt_at(now.raw_ns);
+        let doubt = state.error_to_reference_at(now.raw_ns);
         Saved {
             boot_id: boot_id.to_owned(),
             raw_ns: now.raw_ns,
@@ -232,12 +232,12 @@ impl NodeClock {
     /// it.
     pub fn lead(&self, succession: &Succession) {
         self.change(|state| {
-            state.hear(succession);
+            state.note_succession(succession);
             // A suspend in the meantime has cancelled the opening.
-            if state.lead == Lead::Opening {
+            if state.role == Role::Opening {
                 (state.epoch, state.last_epoch) = (succession.epoch, succession.epoch);
                 (state.term, state.reference) = (succession.term, *succession);
-                state.lead = Lead::Leads(succession.term);
+                state.role = Role::Leading(succession.term);
             }
         });
     }
@@ -245,11 +245,11 @@ impl NodeClock {
     /// Makes this clock a follower. If it was the reference, its map was exact until now.
     pub fn step_down(&self) {
         self.change(|state| {
-            if let Lead::Leads(_) = state.lead {
-                state.sure_raw_ns = self.raw_ns();
-                state.doubt = state.own_doubt_at(state.sure_raw_ns);
+            if let Role::Leading(_) = state.role {
+                state.measured_raw_ns = self.raw_ns();
+                state.doubt = state.error_to_reference_at(state.measured_raw_ns);
             }
-            state.lead = Lead::Following;
+            state.role = Role::Following;
         });
     }
 
@@ -260,31 +260,31 @@ impl NodeClock {
     /// lead until its leadership is opened again, which requires a majority. A lease would prove nothing, because the clock
     /// that measures it has stood still too.
     pub fn notices_sleep(&self) -> bool {
-        let last = **self.awake.load();
+        let last = **self.baseline.load();
         let now = Awake::look(self.machine.as_ref());
         // Sample twice, because preemption between the two readings of one sample looks like a suspend.
         let slept = now.slept_since(&last) && Awake::look(self.machine.as_ref()).slept_since(&last);
         if !slept {
-            if now.raw_ns - last.raw_ns >= LOOK_EVERY_NS {
-                self.awake.store(Arc::new(now));
+            if now.raw_ns - last.raw_ns >= BASELINE_EVERY_NS {
+                self.baseline.store(Arc::new(now));
             }
             return false;
         }
         let first = self.change(|state| {
             // Another thread may have detected it first.
-            if **self.awake.load() != last {
+            if **self.baseline.load() != last {
                 return false;
             }
-            self.awake.store(Arc::new(now));
+            self.baseline.store(Arc::new(now));
             self.assume_outage();
             state.epoch = 0;
             state.doubt = Doubt::UNKNOWN;
-            state.lead = Lead::Following;
+            state.role = Role::Following;
             true
         });
         if first {
             tracing::warn!("this machine was suspended, so its clock estimate is no longer valid");
-            self.broken.send_modify(|times| *times += 1);
+            self.suspends.send_modify(|times| *times += 1);
         }
         true
     }
@@ -304,14 +304,14 @@ impl NodeClock {
 #[derive(Debug)]
 pub struct SleepWatch<'a> {
     clock: &'a NodeClock,
-    sleeps: u64,
+    suspend_count: u64,
 }
 
 impl SleepWatch<'_> {
     /// Whether the machine has been suspended since the watch began.
     pub fn has_slept(&self) -> bool {
         self.clock.notices_sleep();
-        self.clock.sleeps() != self.sleeps
+        self.clock.suspend_count() != self.suspend_count
     }
 }
 

@@ -13,7 +13,7 @@ const NO_DEVICE: &str = "no sound";
 
 /// What a listener reports when it returns after an outage.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Return {
+pub(crate) struct ReturnReport {
     state: State,
     /// The total silence since the listener started.
     silent: Flicks,
@@ -28,7 +28,7 @@ enum State {
     Ended,
 }
 
-impl Return {
+impl ReturnReport {
     /// Returns `None` if the listener has just joined, or has no audio output.
     pub fn of(listener: &Listener) -> Option<Self> {
         let state = match listener.state.as_str() {
@@ -68,14 +68,16 @@ pub(super) struct Interval {
 
 impl Interval {
     /// Returns how far `listener` has heard `room`. Its claim is capped at the time that has passed.
-    pub fn heard(&self, room: &Room, listener: &Return) -> Heard {
+    pub fn heard(&self, room: &Room, listener: &ReturnReport) -> Heard {
         let now = self.from + self.passed;
         let span = room.spans(now).next();
-        let dry_since = span.filter(|span| span.entry.is_none()).map(|span| span.from);
-        let due = dry_since.unwrap_or(now).since(self.from);
+        let queue_empty_since = span.filter(|span| span.entry.is_none()).map(|span| span.from);
+        let due = queue_empty_since.unwrap_or(now).since(self.from);
         let played = match listener.played_on {
             Some(played_on) => played_on.min(due),
-            None if self.is_plausible(room, listener, dry_since.is_some()) => due - listener.silent,
+            None if self.is_plausible(room, listener, queue_empty_since.is_some()) => {
+                due - listener.silent
+            }
             None => return Heard::Nothing,
         };
         if played <= Flicks::ZERO {
@@ -88,11 +90,11 @@ impl Interval {
     }
 
     /// Whether a listener that reports only its silence can have played for all the rest of the time.
-    fn is_plausible(&self, room: &Room, listener: &Return, is_dry: bool) -> bool {
+    fn is_plausible(&self, room: &Room, listener: &ReturnReport, is_queue_empty: bool) -> bool {
         let fetched_until = room.spans(self.from).nth(SONGS_AHEAD - 1).and_then(|span| span.until);
         let claimed_until = self.from + (self.passed - listener.silent);
         let is_past_its_songs = fetched_until.is_some_and(|until| until < claimed_until);
-        let contradicts = is_dry && listener.state == State::Playing;
+        let contradicts = is_queue_empty && listener.state == State::Playing;
         !(self.is_estimated && (contradicts || is_past_its_songs && listener.state != State::Ended))
     }
 }
@@ -106,7 +108,12 @@ mod tests {
         let returned = |device: &str| {
             let device = device.to_owned();
             let state = "playing".to_owned();
-            Return::of(&Listener { device, state, played_on_ns: Some(1), ..Listener::default() })
+            ReturnReport::of(&Listener {
+                device,
+                state,
+                played_on_ns: Some(1),
+                ..Listener::default()
+            })
         };
         assert!(returned("kitchen").is_some());
         assert!(returned("no sound").is_none());

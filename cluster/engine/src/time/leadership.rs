@@ -28,11 +28,11 @@ const RETURNS_EVERY: Duration = Duration::from_millis(50);
 pub async fn open_leaderships(voters: Voters, presence: Arc<Presence>) {
     let Voters { group, clock, .. } = &voters;
     let mut statuses = group.status_changes();
-    let mut broken = clock.broken();
+    let mut suspends = clock.broken();
     let mut outage: Option<Outage> = None;
     loop {
         let status = statuses.borrow_and_update().clone();
-        broken.mark_unchanged();
+        suspends.mark_unchanged();
         let leads = status.leader == Some(status.id);
         if !leads {
             clock.step_down();
@@ -69,7 +69,7 @@ pub async fn open_leaderships(voters: Voters, presence: Arc<Presence>) {
         };
         tokio::select! {
             changed = statuses.changed() => if changed.is_err() { return },
-            _ = broken.changed() => {}
+            _ = suspends.changed() => {}
             () = pause, if leads => {}
         }
     }
@@ -93,7 +93,7 @@ async fn open(
     // Before the first epoch there is nothing to continue.
     let others = match committed == 0 || clock.continues(succession, last_stamp) {
         true => Vec::new(),
-        false => others_time(voters, term, id).await?,
+        false => read_voters(voters, term, id).await?,
     };
     clock.notices_sleep();
     let mut opened = clock.open(succession, last_stamp, (term, id), &others, clock.raw_ns());
@@ -126,7 +126,7 @@ async fn open(
 }
 
 /// Reads the voters' clocks. That takes a while, during which another node may be elected.
-async fn others_time(voters: &Voters, term: u64, id: u64) -> Result<Vec<Reading>, ProposeError> {
+async fn read_voters(voters: &Voters, term: u64, id: u64) -> Result<Vec<Reading>, ProposeError> {
     tracing::info!(term, "this node has no usable shared time; asking the voters for theirs");
     let watch = voters.clock.watch_for_sleep();
     let others = voters.read().await;

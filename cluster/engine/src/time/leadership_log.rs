@@ -18,7 +18,7 @@ const SETTLED: Duration = Duration::from_secs(1);
 /// Polling is necessary, because no event reports the loss of contact with a leader.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval between warnings during one period without a leader.
-const REPEAT: Duration = Duration::from_secs(60);
+const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// Logs changes of leader for as long as the node runs.
 pub async fn log_leadership(group: Group) {
@@ -29,15 +29,15 @@ pub async fn log_leadership(group: Group) {
         // A partitioned node keeps naming its last leader.
         status.leader = status.leader.filter(|_| group.contact().is_live());
         let now = Instant::now();
-        changes.saw(&status, now);
-        if let Some(line) = changes.tell(now) {
+        changes.observe(&status, now);
+        if let Some(line) = changes.take_line(now) {
             line.log(status.id);
         }
         let poll_at = poll::pause(POLL_INTERVAL).deadline();
-        let look_at = changes.due().map_or(poll_at, |due| due.min(poll_at));
+        let check_at = changes.due().map_or(poll_at, |due| due.min(poll_at));
         tokio::select! {
             changed = statuses.changed() => if changed.is_err() { return },
-            () = sleep_until(look_at) => {}
+            () = sleep_until(check_at) => {}
         }
     }
 }
@@ -73,7 +73,7 @@ impl LogLine {
 struct Changes {
     silence_max: Duration,
     /// The leader and the term that were logged last.
-    told: Option<(u64, u64)>,
+    last_logged: Option<(u64, u64)>,
     leader: Option<u64>,
     term: u64,
     /// When `leader` or `term` last changed.
@@ -83,24 +83,24 @@ struct Changes {
     /// The time without a leader before `since`.
     leaderless: Duration,
     /// When the current period without a leader was last logged.
-    complained: Option<Instant>,
+    last_warned: Option<Instant>,
 }
 
 impl Changes {
     fn new(now: Instant, silence_max: Duration) -> Self {
         Self {
             silence_max,
-            told: None,
+            last_logged: None,
             leader: None,
             term: 0,
             since: now,
             leaders: 0,
             leaderless: Duration::ZERO,
-            complained: None,
+            last_warned: None,
         }
     }
 
-    fn saw(&mut self, status: &GroupStatus, now: Instant) {
+    fn observe(&mut self, status: &GroupStatus, now: Instant) {
         if (status.leader, status.term) == (self.leader, self.term) {
             return;
         }
@@ -108,11 +108,11 @@ impl Changes {
             self.leaderless += now.saturating_duration_since(self.since);
         }
         // Consecutive terms without a leader count as one period.
-        let goes_on = self.leader.is_none() && status.leader.is_none();
+        let is_still_leaderless = self.leader.is_none() && status.leader.is_none();
         (self.leader, self.term, self.since) = (status.leader, status.term, now);
         self.leaders += u32::from(status.leader.is_some());
-        if !goes_on {
-            self.complained = None;
+        if !is_still_leaderless {
+            self.last_warned = None;
         }
     }
 
@@ -120,27 +120,27 @@ impl Changes {
     fn due(&self) -> Option<Instant> {
         match self.leader {
             Some(leader) => {
-                let is_news = self.told != Some((leader, self.term));
-                is_news.then(|| self.since + SETTLED)
+                let is_new = self.last_logged != Some((leader, self.term));
+                is_new.then(|| self.since + SETTLED)
             }
-            None => Some(match self.complained {
-                Some(last) => last + REPEAT,
+            None => Some(match self.last_warned {
+                Some(last) => last + WARN_EVERY,
                 None => self.since + self.silence_max.saturating_sub(self.leaderless),
             }),
         }
     }
 
-    fn tell(&mut self, now: Instant) -> Option<LogLine> {
+    fn take_line(&mut self, now: Instant) -> Option<LogLine> {
         if self.due().is_none_or(|due| now < due) {
             return None;
         }
         let term = self.term;
         let Some(leader) = self.leader else {
-            self.complained = Some(now);
+            self.last_warned = Some(now);
             let leaderless = self.leaderless + now.saturating_duration_since(self.since);
             return Some(LogLine::NoLeader { term, leaderless });
         };
-        self.told = Some((leader, term));
+        self.last_logged = Some((leader, term));
         let leaders = std::mem::take(&mut self.leaders);
         let leaderless = std::mem::take(&mut self.leaderless);
         Some(LogLine::Leads { leader, term, leaders, leaderless })
@@ -162,28 +162,28 @@ mod tests {
         let start = Instant::now();
         let mut changes = Changes::new(start, MS(1000));
         for term in 1..9 {
-            changes.saw(&status(None, term), start + MS(term * 20));
-            assert_eq!(changes.tell(start + MS(term * 20)), None);
+            changes.observe(&status(None, term), start + MS(term * 20));
+            assert_eq!(changes.take_line(start + MS(term * 20)), None);
         }
-        changes.saw(&status(Some(3), 9), start + MS(200));
-        changes.saw(&status(None, 10), start + MS(250));
-        changes.saw(&status(Some(2), 11), start + MS(300));
-        assert_eq!(changes.tell(start + MS(1299)), None, "it may not last");
+        changes.observe(&status(Some(3), 9), start + MS(200));
+        changes.observe(&status(None, 10), start + MS(250));
+        changes.observe(&status(Some(2), 11), start + MS(300));
+        assert_eq!(changes.take_line(start + MS(1299)), None, "it may not last");
         let line = LogLine::Leads { leader: 2, term: 11, leaders: 2, leaderless: MS(250) };
-        assert_eq!(changes.tell(start + MS(1300)), Some(line));
-        assert_eq!((changes.due(), changes.tell(start + MS(99_000))), (None, None));
+        assert_eq!(changes.take_line(start + MS(1300)), Some(line));
+        assert_eq!((changes.due(), changes.take_line(start + MS(99_000))), (None, None));
     }
 
     #[test]
-    fn a_long_time_without_a_leader_is_told_now_and_then() {
+    fn a_long_time_without_a_leader_is_logged_periodically() {
         let start = Instant::now();
         let mut changes = Changes::new(start, MS(1000));
-        changes.saw(&status(None, 1), start + MS(500));
+        changes.observe(&status(None, 1), start + MS(500));
         let line = |at: u64, term| Some(LogLine::NoLeader { term, leaderless: MS(at) });
-        assert_eq!(changes.tell(start + MS(999)), None);
-        assert_eq!(changes.tell(start + MS(1000)), line(1000, 1));
-        changes.saw(&status(None, 7), start + MS(30_000));
-        assert_eq!(changes.tell(start + MS(60_999)), None);
-        assert_eq!(changes.tell(start + MS(61_000)), line(61_000, 7));
+        assert_eq!(changes.take_line(start + MS(999)), None);
+        assert_eq!(changes.take_line(start + MS(1000)), line(1000, 1));
+        changes.observe(&status(None, 7), start + MS(30_000));
+        assert_eq!(changes.take_line(start + MS(60_999)), None);
+        assert_eq!(changes.take_line(start + MS(61_000)), line(61_000, 7));
     }
 }

@@ -99,7 +99,7 @@ mod tests {
         let song = Track { id, frames, sample_rate, bytes: 1, ..Default::default() };
         let register = log::RegisterTrack { track: Some(song), ..Default::default() };
         apply(&mut shard, 10, Op::RegisterTrack(register));
-        let room = RoomCode::parse("ABCD-EFGH-JKMN").expect("it looks like one");
+        let room = RoomCode::parse("ABCD-EFGH-JKMN").expect("a valid code");
         let commands = [
             Command::Create { name: "Attic".to_owned() },
             Command::Enqueue { track, next: false, title: String::new() },
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn each_ten_seconds_while_a_room_sounds_and_each_hour_else() {
+    fn a_mark_is_due_every_ten_seconds_while_playing_and_otherwise_hourly() {
         let shard = with_room(1);
         assert!(!is_due(&shard, at(19)));
         assert!(is_due(&shard, at(21)));

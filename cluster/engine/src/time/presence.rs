@@ -6,10 +6,10 @@
 
 mod edges;
 mod guests;
-mod heard;
-mod mishaps;
+mod metrics;
 mod outbox;
 mod returns;
+mod room;
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -24,8 +24,8 @@ use jam_proto::wire::v1::{Listener, ListenerReport};
 use tokio::time::Instant;
 
 pub use self::edges::EdgeListeners;
-use self::heard::{Heard, Present, SAMPLE_SITES, person_key};
 pub use self::outbox::Outbox;
+use self::room::{DirectListener, RoomPresence, SAMPLE_SITES, person_key};
 
 /// A listener that has not reported for this long is dropped.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -37,7 +37,7 @@ pub const NAMES_MAX: usize = 50;
 const SAMPLE_ROOMS: usize = 64;
 /// How long a room's [`Audience`] is cached. Computing it visits every listener, and thousands of commands may arrive in this
 /// time.
-const LOOK_FOR: Duration = Duration::from_millis(100);
+const AUDIENCE_TTL: Duration = Duration::from_millis(100);
 /// Listeners report about once a second, so after this long a new leader knows what lead time they need.
 const KNOWN_AFTER: Duration = Duration::from_secs(2);
 
@@ -66,7 +66,7 @@ pub struct Presence {
 
 #[derive(Debug, Default)]
 struct Inner {
-    rooms: BTreeMap<RoomCode, Heard>,
+    rooms: BTreeMap<RoomCode, RoomPresence>,
     /// The room of each stream, which is needed when the stream ends, and the time of its last report.
     streams: BTreeMap<StreamId, (RoomCode, Instant)>,
     /// By node id.
@@ -76,12 +76,12 @@ struct Inner {
     /// The last version that a room was given.
     version: u64,
     /// Since when each room has had no listeners. It covers the rooms that had some, or may have had.
-    unheard: BTreeMap<RoomCode, Instant>,
+    idle_since: BTreeMap<RoomCode, Instant>,
     /// The cached audience for entries that concern all rooms.
-    looked: Option<(Audience, Instant)>,
+    global_audience: Option<(Audience, Instant)>,
     /// The time from which a new leader assumes that all listeners have reported.
     known_from: Option<Instant>,
-    mishaps: mishaps::Mishaps,
+    faults: metrics::PlaybackFaults,
     guests: guests::Guests,
     /// Set while rooms wait for their listeners after an outage.
     returns: Option<returns::Returns>,
@@ -123,15 +123,15 @@ impl Presence {
         if let Some(returns) = &mut inner.returns {
             returns.note_stream(stream, room, &listener);
         }
-        let before = inner.rooms.get(room).and_then(|heard| heard.listeners.get(&stream));
-        inner.mishaps.note(before.map(|present| &present.listener), &listener);
-        let mut reported = before.map_or_else(Reported::default, |present| present.reported);
+        let before = inner.rooms.get(room).and_then(|in_room| in_room.listeners.get(&stream));
+        inner.faults.note(before.map(|direct| &direct.listener), &listener);
+        let mut reported = before.map_or_else(Reported::default, |direct| direct.reported);
         let seen = inner.streams.insert(stream, (room.clone(), now)).map_or(now, |(_, at)| at);
         let since = now.saturating_duration_since(seen);
         reported.take(report, i64::try_from(since.as_nanos()).unwrap_or(i64::MAX));
         let key = person_key(measured.person, &report.user);
-        let present = Present { listener, measured, reported, key };
-        inner.change(room, now, |heard| heard.set_listener(stream, Some(present)));
+        let direct = DirectListener { listener, measured, reported, key };
+        inner.change(room, now, |in_room| in_room.set_listener(stream, Some(direct)));
     }
 
     /// Removes the listener of a stream that has ended.
@@ -160,10 +160,10 @@ impl Presence {
     pub fn begin_leading(&self, playing: Vec<RoomCode>, now: Instant) {
         let mut inner = self.lock();
         inner.known_from = Some(now + KNOWN_AFTER);
-        inner.unheard.clear();
+        inner.idle_since.clear();
         for room in playing {
             if !inner.rooms.contains_key(&room) {
-                inner.unheard.insert(room, now);
+                inner.idle_since.insert(room, now);
             }
         }
     }
@@ -172,15 +172,15 @@ impl Presence {
     pub fn expect_listeners(&self, room: &RoomCode, now: Instant) {
         let mut inner = self.lock();
         if !inner.rooms.contains_key(room) {
-            inner.unheard.insert(room.clone(), now);
+            inner.idle_since.insert(room.clone(), now);
         }
     }
 
     /// Returns the rooms that have had no listeners for `long`. They stay listed until [`Self::forget`].
     pub fn unheard_for(&self, long: Duration, now: Instant) -> Vec<RoomCode> {
         let inner = self.lock();
-        let unheard = inner.unheard.iter();
-        unheard
+        let idle_since = inner.idle_since.iter();
+        idle_since
             .filter(|(_, since)| now.saturating_duration_since(**since) >= long)
             .map(|(room, _)| room.clone())
             .collect()
@@ -188,26 +188,26 @@ impl Presence {
 
     /// Stops tracking the idle time of a room that was paused or needs no pause.
     pub fn forget(&self, room: &RoomCode) {
-        self.lock().unheard.remove(room);
+        self.lock().idle_since.remove(room);
     }
 
     /// Returns the listeners of `room` that report to this node, in order of arrival.
     pub fn listeners(&self, room: &RoomCode) -> Vec<Listener> {
         let inner = self.lock();
         let listeners = inner.rooms.get(room).into_iter().flat_map(|it| it.listeners.values());
-        listeners.take(LISTED_MAX).map(|present| present.listener.clone()).collect()
+        listeners.take(LISTED_MAX).map(|direct| direct.listener.clone()).collect()
     }
 
     /// Returns the counts of a room, and up to `names` listeners unless the caller's `known` version is current. Versions
     /// differ between terms.
     pub fn page(&self, room: &RoomCode, names: usize, term: u64, known: u64) -> RoomListeners {
         let inner = self.lock();
-        let Some(heard) = inner.rooms.get(room) else { return RoomListeners::default() };
-        let version = heard.version ^ term.reverse_bits();
-        let named = heard.named().take(if version == known { 0 } else { names });
+        let Some(in_room) = inner.rooms.get(room) else { return RoomListeners::default() };
+        let version = in_room.version ^ term.reverse_bits();
+        let named = in_room.named().take(if version == known { 0 } else { names });
         RoomListeners {
-            total: u32::try_from(heard.devices()).unwrap_or(u32::MAX),
-            people: heard.people.len() as u32,
+            total: u32::try_from(in_room.devices()).unwrap_or(u32::MAX),
+            people: in_room.people.len() as u32,
             listeners: named.map(|(_, listener)| listener.clone()).collect(),
             version,
         }
@@ -217,7 +217,7 @@ impl Presence {
     /// names.
     pub fn authors(&self, room: &RoomCode) -> Vec<Author> {
         let inner = self.lock();
-        let named = inner.rooms.get(room).into_iter().flat_map(|heard| heard.named());
+        let named = inner.rooms.get(room).into_iter().flat_map(|in_room| in_room.named());
         named.map(|(id, listener)| Author::new(id, &listener.user)).collect()
     }
 
@@ -226,18 +226,18 @@ impl Presence {
         let inner = self.lock();
         let rooms = inner.rooms.iter();
         rooms
-            .filter_map(|(code, heard)| heard.wanted_kbps().map(|kbps| (code.clone(), kbps)))
+            .filter_map(|(code, in_room)| in_room.wanted_kbps().map(|kbps| (code.clone(), kbps)))
             .collect()
     }
 
     /// The number of devices that listen to `room`.
     pub fn count(&self, room: &RoomCode) -> usize {
-        self.lock().rooms.get(room).map_or(0, Heard::devices)
+        self.lock().rooms.get(room).map_or(0, RoomPresence::devices)
     }
 
     /// The number of devices that listen to `room` and report to this node.
     pub fn direct_count(&self, room: &RoomCode) -> usize {
-        self.lock().rooms.get(room).map_or(0, |heard| heard.listeners.len())
+        self.lock().rooms.get(room).map_or(0, |in_room| in_room.listeners.len())
     }
 
     /// The number of people who listen to `room`, on any number of devices. It is `None` if this node has only just become the
@@ -245,15 +245,15 @@ impl Presence {
     pub fn people(&self, room: &RoomCode, now: Instant) -> Option<usize> {
         let inner = self.lock();
         let is_known = inner.known_from.is_none_or(|known_from| known_from <= now);
-        let people = inner.rooms.get(room).map_or(0, |heard| heard.people.len());
+        let people = inner.rooms.get(room).map_or(0, |in_room| in_room.people.len());
         is_known.then_some(people)
     }
 
     /// How many of `people` do not listen to `room`.
     pub fn absent(&self, room: &RoomCode, people: &[Author]) -> usize {
         let inner = self.lock();
-        let Some(heard) = inner.rooms.get(room) else { return people.len() };
-        let listens = |it: &Author| heard.people.contains_key(&person_key(it.id(), it.name()));
+        let Some(in_room) = inner.rooms.get(room) else { return people.len() };
+        let listens = |it: &Author| in_room.people.contains_key(&person_key(it.id(), it.name()));
         people.iter().filter(|person| !listens(person)).count()
     }
 
@@ -291,33 +291,33 @@ impl Inner {
         if let Some(room) = room {
             return Some(self.rooms.get_mut(room)?.audience(now));
         }
-        let cached = self.looked.take().filter(|(_, at)| now < *at + LOOK_FOR);
-        let looked = cached.unwrap_or_else(|| {
+        let cached = self.global_audience.take().filter(|(_, at)| now < *at + AUDIENCE_TTL);
+        let audience = cached.unwrap_or_else(|| {
             let rooms = self.rooms.values().take(SAMPLE_ROOMS);
             let each = SAMPLE_SITES / rooms.len().max(1);
             let mut sites = Party::of_streams(rooms.clone().flat_map(|it| it.streams().take(each)));
             sites.extend(rooms.flat_map(|it| it.sample_edges(each)));
             (Audience::of_parties(sites), now)
         });
-        Some(&self.looked.insert(looked).0)
+        Some(&self.global_audience.insert(audience).0)
     }
 
     fn remove(&mut self, stream: StreamId, now: Instant) {
         let Some((room, _)) = self.streams.remove(&stream) else { return };
-        self.change(&room, now, |heard| heard.set_listener(stream, None));
+        self.change(&room, now, |in_room| in_room.set_listener(stream, None));
     }
 
     /// Changes the listeners of a room, and notes whether it still has any.
-    fn change(&mut self, room: &RoomCode, now: Instant, change: impl FnOnce(&mut Heard)) {
-        let heard = self.rooms.entry(room.clone()).or_default();
-        change(heard);
+    fn change(&mut self, room: &RoomCode, now: Instant, change: impl FnOnce(&mut RoomPresence)) {
+        let in_room = self.rooms.entry(room.clone()).or_default();
+        change(in_room);
         self.version += 1;
-        heard.version = self.version;
-        if heard.listeners.is_empty() && heard.summaries.is_empty() {
+        in_room.version = self.version;
+        if in_room.listeners.is_empty() && in_room.summaries.is_empty() {
             self.rooms.remove(room);
-            self.unheard.insert(room.clone(), now);
+            self.idle_since.insert(room.clone(), now);
         } else {
-            self.unheard.remove(room);
+            self.idle_since.remove(room);
         }
     }
 }

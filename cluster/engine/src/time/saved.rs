@@ -178,11 +178,11 @@ impl Saved {
 
     fn parse_body(body: &[u8]) -> Result<Self, Unusable> {
         let saved: Self = serde_json::from_slice(body).map_err(|_| Unusable::Damaged)?;
-        if saved.can_be() { Ok(saved) } else { Err(Unusable::Impossible) }
+        if saved.is_in_range() { Ok(saved) } else { Err(Unusable::Impossible) }
     }
 
     /// Whether the values are in range. A wild value would make shared time arbitrary.
-    fn can_be(&self) -> bool {
+    fn is_in_range(&self) -> bool {
         (0..=RAW_NS_MAX).contains(&self.raw_ns)
             && convert::instant("saved shared time", self.shared).is_ok()
             && self.drift.abs() <= DRIFT_MAX
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn comes_back_as_it_was() {
+    fn a_stored_clock_loads_unchanged_and_an_invalid_one_is_ignored() {
         let (_folder, files, world) = folder();
         let disk = world.disk.as_ref();
         assert_eq!(files.load(disk).expect("no file"), None);
@@ -323,22 +323,22 @@ mod tests {
             Saved { raw_ns: -1, ..saved() },
         ] {
             files.store(disk, &saved).expect("written");
-            assert_eq!(files.load(disk).expect("what can't be is none"), None);
+            assert_eq!(files.load(disk).expect("an out-of-range file is ignored"), None);
         }
         std::fs::write(&files.last, b"{half").expect("written");
-        assert_eq!(files.load(disk).expect("rubbish is none"), None);
+        assert_eq!(files.load(disk).expect("a damaged file is ignored"), None);
     }
 
     #[test]
-    fn any_flipped_bit_makes_it_none() {
+    fn any_flipped_bit_is_detected() {
         let text = saved().to_text().expect("it is text");
         assert_eq!(Saved::parse(&text), Ok(saved()));
         for at in 0..text.len() * 8 {
-            let mut rotten = text.clone();
-            rotten[at / 8] ^= 1 << (at % 8);
-            let parsed = Saved::parse(&rotten);
+            let mut corrupt = text.clone();
+            corrupt[at / 8] ^= 1 << (at % 8);
+            let parsed = Saved::parse(&corrupt);
             assert!(parsed.is_err(), "bit {at}: {parsed:?}");
-            assert!(Saved::parse_unchecked(&rotten).is_err(), "bit {at}");
+            assert!(Saved::parse_unchecked(&corrupt).is_err(), "bit {at}");
         }
         for length in 0..text.len() {
             assert!(Saved::parse(&text[..length]).is_err(), "cut off at {length}");
@@ -351,14 +351,14 @@ mod tests {
     }
 
     #[test]
-    fn the_later_one_counts_and_the_synced_one_is_left() {
+    fn the_later_file_wins_and_the_synced_one_is_the_fallback() {
         let (_folder, files, world) = folder();
         let disk = world.disk.as_ref();
         let later = Saved { shared: saved().shared + 7, ..saved() };
         files.store_synced(disk, &saved()).expect("written");
         files.store(disk, &later).expect("written");
         assert_eq!(files.load(disk).expect("read"), Some(later));
-        std::fs::write(&files.last, b"").expect("what a power cut makes of it");
+        std::fs::write(&files.last, b"").expect("truncated as by a power cut");
         assert_eq!(files.load(disk).expect("read"), Some(saved()));
     }
 
@@ -371,9 +371,13 @@ mod tests {
             r#"{{"boot_id":"b","raw_ns":5,"boottime_ahead_ns":0,"shared":77,"drift":0.0,"epoch":4,"error_bound_ns":9,"drift_bound_ppb":5,"term":3,"reference":{reference}}}"#
         );
         std::fs::write(&files.last, &old).expect("written");
-        let read = files.load(disk).expect("read").expect("it is believed");
+        let read = files.load(disk).expect("read").expect("it is trusted");
         assert_eq!((read.shared, read.epoch, read.last_epoch), (77, 4, 0));
         files.store_synced(disk, &saved()).expect("written");
-        assert_eq!(files.load(disk).expect("read"), Some(saved()), "77 is later, and not believed");
+        assert_eq!(
+            files.load(disk).expect("read"),
+            Some(saved()),
+            "77 is later, but no longer trusted"
+        );
     }
 }

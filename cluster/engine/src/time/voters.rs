@@ -18,7 +18,7 @@ use crate::net::peers::NodeChannels;
 
 /// The timeout for reading all voters in parallel. Commands wait meanwhile, so a voter that is down must not cost more than an
 /// election.
-const ASK_TIMEOUT: Duration = Duration::from_millis(300);
+const READ_TIMEOUT: Duration = Duration::from_millis(300);
 /// A node that already votes may need another moment to start serving its ports.
 const RETRY_EVERY: Duration = Duration::from_millis(20);
 /// The number of readings per voter. The first one opens the connection, and the quickest one is used.
@@ -43,7 +43,7 @@ impl Voters {
     /// Returns the quickest reading of each voter that replies within [`READ_TIMEOUT`]. The best running clock is read again if
     /// it narrowly misses the limit.
     pub async fn read(&self) -> Vec<Reading> {
-        let deadline = Instant::now() + self.group.distance().allow_for(ASK_TIMEOUT);
+        let deadline = Instant::now() + self.group.distance().allow_for(READ_TIMEOUT);
         let status = self.group.status();
         let others = status.members.iter().filter(|one| one.voter && one.id != status.id);
         let mut readings =
@@ -70,7 +70,7 @@ impl Voters {
 
     async fn read_one(&self, voter: &Member, deadline: Instant) -> Option<Reading> {
         let mut quickest: Option<Reading> = None;
-        let asked = async {
+        let read_all = async {
             // Use a dedicated channel, so that no client request is queued ahead of the readings.
             let mut client = match self.links.own(&voter.addresses.peers) {
                 Ok(channel) => ClocksClient::new(channel),
@@ -79,7 +79,7 @@ impl Voters {
                 }
             };
             for _ in 0..READINGS {
-                let reading = self.until_answered(voter.id, &mut client).await;
+                let reading = self.exchange_with_retries(voter.id, &mut client).await;
                 let is_quicker = quickest
                     .as_ref()
                     .is_none_or(|best| reading.doubt.bound_ns < best.doubt.bound_ns);
@@ -88,13 +88,17 @@ impl Voters {
                 }
             }
         };
-        if timeout_at(deadline, asked).await.is_err() {
+        if timeout_at(deadline, read_all).await.is_err() {
             tracing::debug!(node = voter.id, "did not report its time before the deadline");
         }
         quickest
     }
 
-    async fn until_answered(&self, node: u64, client: &mut ClocksClient<Channel>) -> Reading {
+    async fn exchange_with_retries(
+        &self,
+        node: u64,
+        client: &mut ClocksClient<Channel>,
+    ) -> Reading {
         loop {
             match self.exchange(node, client).await {
                 Ok(reading) => return reading,

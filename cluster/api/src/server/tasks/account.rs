@@ -26,7 +26,7 @@ pub(super) struct Account {
     pub visit: Arc<Visit>,
     /// The share of an address, or those of a device and its group. A proxy has none.
     pub own: ArcSwap<Vec<Arc<Share>>>,
-    prompt_steps: AtomicU32,
+    undelayed_steps: AtomicU32,
     has_probed: AtomicBool,
 }
 
@@ -41,8 +41,14 @@ pub(super) struct Reservation {
 
 impl Account {
     pub fn new(shares: Arc<Shares>, own: Vec<Arc<Share>>, visit: Arc<Visit>) -> Arc<Self> {
-        let (prompt_steps, has_probed) = Default::default();
-        Arc::new(Self { shares, visit, own: ArcSwap::from_pointee(own), prompt_steps, has_probed })
+        let (undelayed_steps, has_probed) = Default::default();
+        Arc::new(Self {
+            shares,
+            visit,
+            own: ArcSwap::from_pointee(own),
+            undelayed_steps,
+            has_probed,
+        })
     }
 
     pub fn log_in(&self, device: Holder, group: impl FnOnce() -> Holder) {
@@ -54,7 +60,7 @@ impl Account {
     /// Reserves time for the next step. Returns `None` if the step is not charged.
     pub fn reserve(&self) -> Option<Reservation> {
         let mut reserved = self.reserve_in_turn()?;
-        if self.prompt_steps.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
+        if self.undelayed_steps.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
             reserved.wait = Duration::ZERO;
         }
         Some(reserved)
@@ -64,7 +70,7 @@ impl Account {
         let own = self.own.load_full();
         let now = Instant::now();
         let contested = self.contested(&own, now);
-        let step_us = contested.first()?.used().step_us.max(1);
+        let step_us = contested.first()?.usage().step_us.max(1);
         let wait = take(contested, step_us, now);
         Some(Reservation { contested: contested.len(), own, step_us, wait })
     }
@@ -77,7 +83,7 @@ impl Account {
 
 /// Takes time from each share, and returns how long it takes until all of them have that much.
 fn take(shares: &[Arc<Share>], micros: u32, now: Instant) -> Duration {
-    shares.iter().map(|share| share.used().bucket.reserve(micros, now)).max().unwrap_or_default()
+    shares.iter().map(|share| share.usage().bucket.reserve(micros, now)).max().unwrap_or_default()
 }
 
 impl Reservation {
@@ -85,12 +91,12 @@ impl Reservation {
     pub fn settle(self, took_us: Option<u32>) {
         let now = Instant::now();
         for share in &self.own[..self.contested] {
-            let used = &mut *share.used();
-            used.bucket.earn(self.step_us, now);
+            let usage = &mut *share.usage();
+            usage.bucket.earn(self.step_us, now);
             if let Some(took_us) = took_us {
-                used.bucket.reserve(took_us, now);
+                usage.bucket.reserve(took_us, now);
                 // A moving average over about the last dozen steps.
-                used.step_us = used.step_us - used.step_us / 16 + took_us / 16;
+                usage.step_us = usage.step_us - usage.step_us / 16 + took_us / 16;
             }
         }
     }
@@ -110,7 +116,7 @@ impl Payer for Account {
 
     fn admit_guest(&self, device: DeviceId, invite: InviteId) {
         if let [address] = &self.own.load()[..] {
-            address.used().bucket.earn(PAGE_LOAD_US, Instant::now());
+            address.usage().bucket.earn(PAGE_LOAD_US, Instant::now());
         }
         self.log_in(Holder::Device(device), || Holder::Invite(invite));
     }
@@ -130,7 +136,7 @@ impl Payer for Account {
 
     fn expect_probe(&self, has_waited: bool) {
         if !self.has_probed.swap(true, Relaxed) || has_waited {
-            self.prompt_steps.store(PROBE_STEPS, Relaxed);
+            self.undelayed_steps.store(PROBE_STEPS, Relaxed);
         }
     }
 }

@@ -12,11 +12,11 @@ use jam_world::Clock;
 use tokio::time::Instant;
 
 /// One microsecond of a share is refilled in this time, which makes an eighth of a thread.
-const EVERY: Duration = Duration::from_micros(8);
+const REFILL_EVERY: Duration = Duration::from_micros(8);
 /// The CPU time that may be used in one burst.
 pub(super) const BURST_US: u32 = 10_000;
 /// A group of devices gets half of the thread, however many guests its invite link admits.
-const GROUP_EVERY: Duration = Duration::from_micros(2);
+const GROUP_REFILL_EVERY: Duration = Duration::from_micros(2);
 /// Enough to send one change to every page of a large party without a pause.
 const GROUP_BURST_US: u32 = 100_000;
 
@@ -40,8 +40,10 @@ impl Holder {
     /// Returns the burst in µs, and the time in which one µs is refilled.
     fn allowance(self) -> (u32, Duration) {
         match self {
-            Self::Address(_) | Self::Device(_) | Self::Track(_) => (BURST_US, EVERY),
-            Self::Invite(_) | Self::Person(_) | Self::Caches => (GROUP_BURST_US, GROUP_EVERY),
+            Self::Address(_) | Self::Device(_) | Self::Track(_) => (BURST_US, REFILL_EVERY),
+            Self::Invite(_) | Self::Person(_) | Self::Caches => {
+                (GROUP_BURST_US, GROUP_REFILL_EVERY)
+            }
         }
     }
 }
@@ -69,11 +71,11 @@ struct Inner {
 #[derive(Debug)]
 pub(super) struct Share {
     pub holder: Holder,
-    used: Mutex<Used>,
+    usage: Mutex<Usage>,
 }
 
 #[derive(Debug)]
-pub(super) struct Used {
+pub(super) struct Usage {
     pub bucket: Bucket,
     /// The estimated CPU time of the next step.
     pub step_us: u32,
@@ -92,12 +94,12 @@ impl Shares {
         }
         let now = Instant::now();
         if inner.shares.len() >= inner.sweep_at {
-            inner.shares.retain(|_, share| Arc::strong_count(share) > 1 || !share.is_whole(now));
+            inner.shares.retain(|_, share| Arc::strong_count(share) > 1 || !share.is_unused(now));
             inner.sweep_at = 2 * inner.shares.len();
         }
         let (burst_us, every) = holder.allowance();
-        let used = Used { bucket: Bucket::new(burst_us, every, now), step_us: 0 };
-        let share = Arc::new(Share { holder, used: Mutex::new(used) });
+        let usage = Usage { bucket: Bucket::new(burst_us, every, now), step_us: 0 };
+        let share = Arc::new(Share { holder, usage: Mutex::new(usage) });
         inner.shares.insert(holder, share.clone());
         share
     }
@@ -116,13 +118,13 @@ impl Shares {
 }
 
 impl Share {
-    pub fn used(&self) -> MutexGuard<'_, Used> {
-        lock(&self.used)
+    pub fn usage(&self) -> MutexGuard<'_, Usage> {
+        lock(&self.usage)
     }
 
     /// Whether the bucket is full, so that a new share would be equivalent.
-    fn is_whole(&self, now: Instant) -> bool {
-        self.used().bucket.wait(self.holder.allowance().0, now).is_zero()
+    fn is_unused(&self, now: Instant) -> bool {
+        self.usage().bucket.wait(self.holder.allowance().0, now).is_zero()
     }
 }
 

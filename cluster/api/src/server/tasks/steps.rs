@@ -14,16 +14,16 @@ use tokio::time::{Sleep, sleep};
 use super::account::{Account, Reservation};
 
 /// Decides when the next step may run.
-struct Steps {
+struct Throttle {
     account: Arc<Account>,
     /// The reservation for the next step.
     reserved: Option<Reservation>,
-    rest: Option<Pin<Box<Sleep>>>,
+    delay: Option<Pin<Box<Sleep>>>,
 }
 
-impl Steps {
+impl Throttle {
     fn new(account: Arc<Account>) -> Self {
-        Self { account, reserved: None, rest: None }
+        Self { account, reserved: None, delay: None }
     }
 
     /// Runs the next step as soon as the share allows it.
@@ -35,11 +35,11 @@ impl Steps {
         if self.reserved.is_none() {
             self.reserved = self.account.reserve();
             let wait = self.reserved.as_ref().map(|it| it.wait).filter(|wait| !wait.is_zero());
-            self.rest = wait.map(|wait| Box::pin(sleep(wait)));
+            self.delay = wait.map(|wait| Box::pin(sleep(wait)));
         }
-        if let Some(rest) = &mut self.rest {
-            ready!(rest.as_mut().poll(context));
-            self.rest = None;
+        if let Some(delay) = &mut self.delay {
+            ready!(delay.as_mut().poll(context));
+            self.delay = None;
         }
         let Some(reserved) = self.reserved.take() else { return step(context) };
         let (polled, took_us) = timed(self.account.shares.clock.as_ref(), || step(context));
@@ -48,7 +48,7 @@ impl Steps {
     }
 }
 
-impl Drop for Steps {
+impl Drop for Throttle {
     fn drop(&mut self) {
         if let Some(reserved) = self.reserved.take() {
             reserved.settle(None);
@@ -58,7 +58,7 @@ impl Drop for Steps {
 
 /// A future whose CPU time is charged to a connection's shares.
 pub struct Task<T = ()> {
-    steps: Steps,
+    throttle: Throttle,
     work: BoxFuture<'static, T>,
 }
 
@@ -68,7 +68,7 @@ impl<T: 'static> Task<T> {
         work: impl Future<Output = T> + Send + 'static,
     ) -> Self {
         let work = cpu_share::on_behalf_of(account.clone(), work).boxed();
-        Self { steps: Steps::new(account), work }
+        Self { throttle: Throttle::new(account), work }
     }
 }
 
@@ -76,24 +76,24 @@ impl<T> Future for Task<T> {
     type Output = T;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<T> {
-        let Self { steps, work } = &mut *self;
-        steps.poll(context, |context| work.as_mut().poll(context))
+        let Self { throttle, work } = &mut *self;
+        throttle.poll(context, |context| work.as_mut().poll(context))
     }
 }
 
 /// A response body whose CPU time is charged to a client. Hyper polls it in a task of the connection, which may be a proxy's.
-pub(super) struct Pieces {
-    steps: Steps,
+pub(super) struct MeteredBody {
+    throttle: Throttle,
     body: Body,
 }
 
-impl Pieces {
+impl MeteredBody {
     pub(super) fn new(account: Arc<Account>, body: Body) -> Self {
-        Self { steps: Steps::new(account), body }
+        Self { throttle: Throttle::new(account), body }
     }
 }
 
-impl HttpBody for Pieces {
+impl HttpBody for MeteredBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -101,9 +101,9 @@ impl HttpBody for Pieces {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        let Self { steps, body } = &mut *self;
-        let payer = steps.account.clone();
-        steps.poll(context, |context| {
+        let Self { throttle, body } = &mut *self;
+        let payer = throttle.account.clone();
+        throttle.poll(context, |context| {
             cpu_share::step_on_behalf_of(payer, || Pin::new(body).poll_frame(context))
         })
     }

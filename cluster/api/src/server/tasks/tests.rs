@@ -10,7 +10,7 @@ use jam_world::Clock;
 use tokio::task::yield_now;
 use tokio::time::Instant;
 
-use super::super::door::Door;
+use super::super::limiter::Limiter;
 use super::super::proxies::Proxies;
 use super::super::slots::Who;
 use super::shares::BURST_US;
@@ -21,9 +21,9 @@ const BURST_NS: i64 = BURST_US as i64 * 1000;
 
 /// A clock that advances only with simulated work, and not during delays.
 #[derive(Debug, Default)]
-struct Worked(AtomicI64);
+struct WorkClock(AtomicI64);
 
-impl Clock for Worked {
+impl Clock for WorkClock {
     fn raw_ns(&self) -> i64 {
         self.0.load(Ordering::Relaxed)
     }
@@ -46,7 +46,7 @@ impl Clock for Worked {
 }
 
 /// Runs a hundred steps of one millisecond, and returns how long they were delayed.
-async fn rested(tasks: &Tasks, clock: &Arc<Worked>) -> Duration {
+async fn delay_of_steps(tasks: &Tasks, clock: &Arc<WorkClock>) -> Duration {
     let began = Instant::now();
     let clock = clock.clone();
     let work = async move {
@@ -61,32 +61,32 @@ async fn rested(tasks: &Tasks, clock: &Arc<Worked>) -> Duration {
 
 #[tokio::test(start_paused = true)]
 async fn who_has_used_up_its_share_rests_while_others_are_there() {
-    let clock = Arc::<Worked>::default();
-    let door = Arc::new(Door::new(None, Proxies::default()));
+    let clock = Arc::<WorkClock>::default();
+    let limiter = Arc::new(Limiter::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock.clone()));
-    let come = |last| {
+    let connect = |last| {
         let from = ([192, 0, 2, last], 1).into();
-        let visit = door.arrive(from).expect("a place");
+        let visit = limiter.register(from).expect("a slot");
         (shares.tasks(from, visit.clone()), visit)
     };
-    let (busy, visit) = come(1);
-    let (other, _other) = come(2);
-    assert_eq!(rested(&busy, &clock).await, Duration::ZERO, "it is alone");
+    let (busy, visit) = connect(1);
+    let (other, _other) = connect(2);
+    assert_eq!(delay_of_steps(&busy, &clock).await, Duration::ZERO, "no other client is active");
     other.task(async {}).await;
-    let rest = rested(&busy, &clock).await;
+    let delay = delay_of_steps(&busy, &clock).await;
     // 10 of the 100 steps are free, and each further one takes eight times its length to refill.
-    assert!((STEP * 700..STEP * 740).contains(&rest), "{rest:?}");
+    assert!((STEP * 700..STEP * 740).contains(&delay), "{delay:?}");
     other.task(async {}).await;
-    let _open = visit.enter(Who::Node, 1).expect("a place");
-    assert_eq!(rested(&busy, &clock).await, Duration::ZERO, "nodes have no share");
+    let _open = visit.enter(Who::Node, 1).expect("a slot");
+    assert_eq!(delay_of_steps(&busy, &clock).await, Duration::ZERO, "nodes have no share");
 }
 
 #[tokio::test(start_paused = true)]
-async fn those_behind_one_proxy_have_a_share_each() {
-    let clock = Arc::<Worked>::default();
-    let door = Arc::new(Door::new(None, Proxies::default()));
+async fn clients_behind_one_proxy_have_a_share_each() {
+    let clock = Arc::<WorkClock>::default();
+    let limiter = Arc::new(Limiter::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock.clone()));
-    let visit = door.arrive(([10, 0, 0, 1], 1).into()).expect("a place");
+    let visit = limiter.register(([10, 0, 0, 1], 1).into()).expect("a slot");
     let proxy = shares.tasks_of_proxy(visit);
     let request = async |last, steps| {
         let began = Instant::now();
@@ -109,11 +109,11 @@ async fn those_behind_one_proxy_have_a_share_each() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_pieces_of_an_answer_count_for_whom_it_is() {
-    let clock = Arc::<Worked>::default();
-    let door = Arc::new(Door::new(None, Proxies::default()));
+async fn a_response_body_is_charged_to_its_client() {
+    let clock = Arc::<WorkClock>::default();
+    let limiter = Arc::new(Limiter::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock.clone()));
-    let visit = door.arrive(([10, 0, 0, 1], 1).into()).expect("a place");
+    let visit = limiter.register(([10, 0, 0, 1], 1).into()).expect("a slot");
     let proxy = shares.tasks_of_proxy(visit);
     let client = |last| proxy.charged_to(([192, 0, 2, last], 1).into());
     client(1).part(async {}).await;
@@ -121,74 +121,78 @@ async fn the_pieces_of_an_answer_count_for_whom_it_is() {
         clock.0.fetch_add(STEP.as_nanos() as i64, Ordering::Relaxed);
         Ok::<_, Infallible>("a piece")
     };
-    let answer = client(2).body(Body::from_stream(stream::iter(0..100).map(piece)));
+    let response = client(2).body(Body::from_stream(stream::iter(0..100).map(piece)));
     let began = Instant::now();
-    let sends = async { drop(to_bytes(answer, usize::MAX).await.expect("an answer")) };
-    proxy.task(sends).await;
-    let rest = began.elapsed();
-    assert!((STEP * 700..STEP * 740).contains(&rest), "{rest:?}");
+    let send = async { drop(to_bytes(response, usize::MAX).await.expect("a response")) };
+    proxy.task(send).await;
+    let delay = began.elapsed();
+    assert!((STEP * 700..STEP * 740).contains(&delay), "{delay:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_others_do_for_a_connection_is_charged_to_it() {
-    let clock = Arc::<Worked>::default();
-    let door = Arc::new(Door::new(None, Proxies::default()));
+async fn work_in_other_tasks_is_charged_to_the_connection() {
+    let clock = Arc::<WorkClock>::default();
+    let limiter = Arc::new(Limiter::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock.clone()));
-    let come = |last| {
+    let connect = |last| {
         let from = ([192, 0, 2, last], 1).into();
-        shares.tasks(from, door.arrive(from).expect("a place"))
+        shares.tasks(from, limiter.register(from).expect("a slot"))
     };
-    let busy = come(1);
-    let other = come(2);
+    let busy = connect(1);
+    let other = connect(2);
     other.task(async {}).await;
     let began = Instant::now();
-    let asks = async move {
-        let works = async move { clock.0.fetch_add(2 * BURST_NS, Ordering::Relaxed) };
-        tokio::spawn(cpu_share::passed_on(works)).await.expect("it worked");
+    let handler = async move {
+        let work = async move { clock.0.fetch_add(2 * BURST_NS, Ordering::Relaxed) };
+        tokio::spawn(cpu_share::passed_on(work)).await.expect("it worked");
     };
-    busy.task(asks).await;
+    busy.task(handler).await;
     // The burst covered half of the work.
-    let rest = began.elapsed();
-    assert!((STEP * 80..STEP * 88).contains(&rest), "{rest:?}");
+    let delay = began.elapsed();
+    assert!((STEP * 80..STEP * 88).contains(&delay), "{delay:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_reserved_for_a_task_that_is_called_off_comes_back() {
-    let clock = Arc::<Worked>::default();
-    let door = Arc::new(Door::new(None, Proxies::default()));
+async fn the_reservation_of_a_cancelled_task_is_refunded() {
+    let clock = Arc::<WorkClock>::default();
+    let limiter = Arc::new(Limiter::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock));
     let from = ([192, 0, 2, 1], 1).into();
-    let tasks = shares.tasks(from, door.arrive(from).expect("a place"));
+    let tasks = shares.tasks(from, limiter.register(from).expect("a slot"));
     let full = Duration::from_micros(BURST_US.into()) * 8;
-    tasks.0.own.load()[0].used().step_us = BURST_US;
+    tasks.0.own.load()[0].usage().step_us = BURST_US;
     tasks.charged_to(([192, 0, 2, 2], 1).into()).task(async {}).await;
-    assert!(tasks.0.reserve().expect("it counts").wait.is_zero());
-    let mut waits = tasks.task(async {});
-    assert!((&mut waits).now_or_never().is_none(), "it has used up its share");
-    drop(waits);
-    assert_eq!(tasks.0.reserve().expect("it counts").wait, full, "only what the first one took");
+    assert!(tasks.0.reserve().expect("the step is charged").wait.is_zero());
+    let mut waiting = tasks.task(async {});
+    assert!((&mut waiting).now_or_never().is_none(), "it has used up its share");
+    drop(waiting);
+    assert_eq!(
+        tasks.0.reserve().expect("the step is charged").wait,
+        full,
+        "only what the first one took"
+    );
 }
 
 /// Connections from one address.
 struct Party {
-    clock: Arc<Worked>,
-    stranger: Tasks,
+    clock: Arc<WorkClock>,
+    anonymous: Tasks,
 }
 
 impl Party {
     const ADDRESS: ([u8; 4], u16) = ([192, 0, 2, 1], 1);
 
     async fn new() -> Self {
-        let clock = Arc::<Worked>::default();
-        let door = Arc::new(Door::new(None, Proxies::default()));
-        let visit = door.arrive(Self::ADDRESS.into()).expect("a slot");
-        let stranger = Arc::new(Shares::new(clock.clone())).tasks(Self::ADDRESS.into(), visit);
-        stranger.task(async {}).await;
-        Self { clock, stranger }
+        let clock = Arc::<WorkClock>::default();
+        let limiter = Arc::new(Limiter::new(None, Proxies::default()));
+        let visit = limiter.register(Self::ADDRESS.into()).expect("a slot");
+        let anonymous = Arc::new(Shares::new(clock.clone())).tasks(Self::ADDRESS.into(), visit);
+        anonymous.task(async {}).await;
+        Self { clock, anonymous }
     }
 
     fn guest(&self, device: u8, link: u8) -> Tasks {
-        let tasks = self.stranger.charged_to(Self::ADDRESS.into());
+        let tasks = self.anonymous.charged_to(Self::ADDRESS.into());
         tasks.log_in(DeviceId([device; 16]), || Holder::Invite(InviteId([link; 16])));
         tasks
     }
@@ -207,7 +211,7 @@ impl Party {
 async fn devices_behind_one_address_have_a_share_each() {
     let party = Party::new().await;
     party.wait_of(&party.guest(1, 1), 50).await;
-    party.wait_of(&party.stranger, 50).await;
+    party.wait_of(&party.anonymous, 50).await;
     assert_eq!(party.wait_of(&party.guest(2, 1), 1).await, Duration::ZERO);
     assert!(party.wait_of(&party.guest(1, 1), 1).await >= STEP * 320, "also on a new connection");
 }
@@ -231,7 +235,7 @@ async fn a_client_over_its_share_waits_only_between_the_stamps_of_a_probe() {
     let busy = party.guest(1, 1);
     probes.task(async { cpu_share::expect_first_probe() }).await;
     for _ in 0..20 {
-        party.wait_of(&party.stranger, 0).await;
+        party.wait_of(&party.anonymous, 0).await;
         party.wait_of(&busy, 50).await;
         let sent = Instant::now();
         let stamps = async move {
@@ -243,8 +247,11 @@ async fn a_client_over_its_share_waits_only_between_the_stamps_of_a_probe() {
         assert!(received.is_zero() && replied >= STEP * 320, "{received:?} {replied:?}");
     }
     // A client is limited only while another one was active within the last second.
-    party.wait_of(&party.stranger, 0).await;
-    assert!(rested(&probes, &party.clock).await > STEP * 400, "other work is still limited");
+    party.wait_of(&party.anonymous, 0).await;
+    assert!(
+        delay_of_steps(&probes, &party.clock).await > STEP * 400,
+        "other work is still limited"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -252,7 +259,7 @@ async fn the_page_loads_of_invited_guests_do_not_use_up_their_address() {
     let party = Party::new().await;
     let began = Instant::now();
     for device in 0..100 {
-        let phone = party.stranger.charged_to(Party::ADDRESS.into());
+        let phone = party.anonymous.charged_to(Party::ADDRESS.into());
         party.wait_of(&phone, 5).await;
         phone
             .task(async move { cpu_share::admit_guest(DeviceId([device; 16]), InviteId([1; 16])) })
@@ -266,14 +273,14 @@ async fn the_page_loads_of_invited_guests_do_not_use_up_their_address() {
 async fn signed_requests_are_charged_to_their_track_and_not_to_the_cache() {
     let party = Party::new().await;
     let signed = |track| {
-        let tasks = party.stranger.charged_to(Party::ADDRESS.into());
+        let tasks = party.anonymous.charged_to(Party::ADDRESS.into());
         tasks.charge_to_track(TrackId([track; 32]));
         tasks
     };
-    let wait = |tasks: &Tasks| tasks.0.reserve().expect("it counts").wait;
-    party.stranger.task(async {}).await;
+    let wait = |tasks: &Tasks| tasks.0.reserve().expect("the step is charged").wait;
+    party.anonymous.task(async {}).await;
     let busy = signed(1);
-    for tasks in [&busy, &party.stranger] {
+    for tasks in [&busy, &party.anonymous] {
         cpu_share::Payer::charge(tasks.0.as_ref(), 2 * BURST_US);
         assert!(!wait(tasks).is_zero());
     }

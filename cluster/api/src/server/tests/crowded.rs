@@ -9,19 +9,19 @@ const FILES_EACH: usize = 10;
 
 /// Sends a request, and returns whether the whole response arrived.
 async fn fetch(stream: &mut Stream) -> bool {
-    let mut answer = Vec::new();
+    let mut response = Vec::new();
     // The one-way delay of a busy Wi-Fi network.
     sleep(Duration::from_millis(300)).await;
     let mut is_open =
         stream.write_all(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n").await.is_ok();
-    while is_open && !answer.ends_with(b"ready") {
-        is_open = stream.read_buf(&mut answer).await.is_ok_and(|bytes| bytes > 0);
+    while is_open && !response.ends_with(b"ready") {
+        is_open = stream.read_buf(&mut response).await.is_ok_and(|bytes| bytes > 0);
     }
     is_open
 }
 
 /// As in a browser, a request is repeated if a reused connection turns out to be closed, but not if a new one does.
-async fn load(door: &Open) -> bool {
+async fn load(server: &TestServer) -> bool {
     let mut open: Option<Stream> = None;
     for _ in 0..FILES_EACH {
         if let Some(stream) = &mut open
@@ -29,7 +29,7 @@ async fn load(door: &Open) -> bool {
         {
             continue;
         }
-        if !fetch(open.insert(door.raw(b"").await)).await {
+        if !fetch(open.insert(server.raw(b"").await)).await {
             return false;
         }
     }
@@ -38,7 +38,7 @@ async fn load(door: &Open) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn two_hundred_phones_at_one_address_load_the_page_at_once() {
-    let door = Open::for_address([192, 0, 2, 1]);
-    let loaded = join_all((0..PHONES * CONNECTIONS).map(|_| load(&door))).await;
+    let server = TestServer::for_address([192, 0, 2, 1]);
+    let loaded = join_all((0..PHONES * CONNECTIONS).map(|_| load(&server))).await;
     assert_eq!(loaded.chunks(CONNECTIONS).filter(|phone| !phone.contains(&false)).count(), PHONES);
 }

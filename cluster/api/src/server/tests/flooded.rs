@@ -8,9 +8,9 @@ use super::*;
 
 /// A machine on which each step takes a millisecond.
 #[derive(Debug, Default)]
-struct Slow(AtomicI64);
+struct SlowClock(AtomicI64);
 
-impl Clock for Slow {
+impl Clock for SlowClock {
     fn raw_ns(&self) -> i64 {
         self.0.fetch_add(1_000_000, Ordering::Relaxed)
     }
@@ -34,17 +34,17 @@ impl Clock for Slow {
 
 #[tokio::test(start_paused = true)]
 async fn evicted_connections_do_not_pile_up() {
-    let door = Arc::new(Door::new(None, Proxies::default()));
+    let limiter = Arc::new(Limiter::new(None, Proxies::default()));
     let server = Arc::new(Server {
         handler: guarded(Router::new(), &Access::default()),
-        lines: Arc::default(),
+        budgets: Arc::default(),
         rules: Rules::default(),
-        shares: Arc::new(Shares::new(Arc::<Slow>::default())),
+        shares: Arc::new(Shares::new(Arc::<SlowClock>::default())),
         refusals: LogLimit::default(),
     });
     let flood = ([192, 0, 2, 66], 1).into();
     let other = ([192, 0, 2, 1], 1).into();
-    let bystander = server.shares.tasks(other, door.arrive(other).expect("a slot"));
+    let bystander = server.shares.tasks(other, limiter.register(other).expect("a slot"));
     let (_stop, stopped) = watch::channel(false);
     let mut held = Vec::new();
     let mut open = JoinSet::new();
@@ -54,13 +54,13 @@ async fn evicted_connections_do_not_pile_up() {
         if number % 100 == 0 {
             bystander.task(async {}).await;
         }
-        door.room().await;
+        limiter.wait_for_capacity().await;
         let (mut here, there) = duplex(1024);
         here.write_all(PREFACE).await.expect("sent");
         held.push(here);
-        let visit = door.arrive(flood).expect("a slot");
+        let visit = limiter.register(flood).expect("a slot");
         let connection = Connection::new(Box::new(there), flood, visit.clone());
-        open.spawn(server.clone().receive(connection, visit, stopped.clone()));
+        open.spawn(server.clone().serve_connection(connection, visit, stopped.clone()));
         while open.try_join_next().is_some() {}
         most = most.max(open.len());
     }

@@ -3,21 +3,21 @@
 use ::proxy_header::{ProxiedAddress, ProxyHeader};
 use tokio::net::TcpStream;
 
-use super::stuck::open_door;
+use super::stuck::start_server;
 use super::*;
 
 /// Returns the client address that the server sees for a request whose connection begins with `opening`.
-async fn from(at: SocketAddr, opening: &[u8], forwarded_for: &str) -> String {
+async fn client_address(at: SocketAddr, opening: &[u8], forwarded_for: &str) -> String {
     let mut client = TcpStream::connect(at).await.expect("connects");
-    let ask = format!(
+    let request = format!(
         "GET /who HTTP/1.1\r\nHost: localhost\r\nX-Forwarded-For: {forwarded_for}\r\n\
          Connection: close\r\n\r\n"
     );
-    client.write_all(&[opening, ask.as_bytes()].concat()).await.expect("asks");
-    let mut page = String::new();
+    client.write_all(&[opening, request.as_bytes()].concat()).await.expect("sent");
+    let mut response = String::new();
     // A connection that is refused may end with an error.
-    let _ = client.read_to_string(&mut page).await;
-    let text = page.split("\r\n\r\n").nth(1).unwrap_or_default();
+    let _ = client.read_to_string(&mut response).await;
+    let text = response.split("\r\n\r\n").nth(1).unwrap_or_default();
     text.rsplit_once(':').map(|(host, _)| host.to_owned()).unwrap_or_default()
 }
 
@@ -25,25 +25,38 @@ fn for_client(client: &str) -> Vec<u8> {
     let address = |text: &str| text.parse().expect("an address");
     let address = ProxiedAddress::stream(address(client), address("192.0.2.1:443"));
     let mut bytes = vec![0; 100];
-    let length = ProxyHeader::with_address(address).encode_to_slice_v2(&mut bytes).expect("room");
+    let length =
+        ProxyHeader::with_address(address).encode_to_slice_v2(&mut bytes).expect("the header fits");
     bytes.truncate(length);
     bytes
 }
 
 #[tokio::test]
-async fn who_is_behind_a_trusted_proxy_counts_by_its_own_address() {
+async fn a_client_behind_a_trusted_proxy_gets_its_own_address() {
     let proxies = "127.0.0.1".parse().expect("a proxy");
-    let (at, _, _open) = open_door(Rules { proxies, ..Rules::default() }).await;
-    assert_eq!(from(at, b"", "1.2.3.4, 198.51.100.7").await, "Some(198.51.100.7");
+    let (at, _, _stop) = start_server(Rules { proxies, ..Rules::default() }).await;
+    assert_eq!(client_address(at, b"", "1.2.3.4, 198.51.100.7").await, "Some(198.51.100.7");
     let proxied = for_client("198.51.100.8:4711");
-    assert_eq!(from(at, &proxied, "1.2.3.4").await, "Some(198.51.100.8", "that is no proxy");
+    assert_eq!(
+        client_address(at, &proxied, "1.2.3.4").await,
+        "Some(198.51.100.8",
+        "that client is not a proxy"
+    );
     let proxied = for_client("127.0.0.1:4711");
-    assert_eq!(from(at, &proxied, "198.51.100.9").await, "Some(198.51.100.9", "one behind another");
+    assert_eq!(
+        client_address(at, &proxied, "198.51.100.9").await,
+        "Some(198.51.100.9",
+        "a proxy behind a proxy"
+    );
 }
 
 #[tokio::test]
-async fn nobody_else_is_believed() {
-    let (at, _, _open) = open_door(Rules::default()).await;
-    assert_eq!(from(at, b"", "198.51.100.7").await, "Some(127.0.0.1");
-    assert_eq!(from(at, &for_client("198.51.100.8:4711"), "").await, "", "that is no HTTP");
+async fn an_untrusted_peer_cannot_name_a_client() {
+    let (at, _, _stop) = start_server(Rules::default()).await;
+    assert_eq!(client_address(at, b"", "198.51.100.7").await, "Some(127.0.0.1");
+    assert_eq!(
+        client_address(at, &for_client("198.51.100.8:4711"), "").await,
+        "",
+        "the header is not valid HTTP"
+    );
 }

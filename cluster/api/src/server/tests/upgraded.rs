@@ -12,8 +12,8 @@ use super::*;
 const ENABLE_CONNECT_PROTOCOL: u16 = 8;
 
 /// Upgrades the connection. On `/echo` it echoes what it receives, and on any other path it writes forever without reading.
-pub async fn answer(mut request: Request) -> Response {
-    let tasks = request.extensions().get::<Tasks>().expect("for what follows").clone();
+pub async fn respond(mut request: Request) -> Response {
+    let tasks = request.extensions().get::<Tasks>().expect("an upgrade request has tasks").clone();
     let upgrading = upgrade::on(&mut request);
     let echoes = request.uri().path() == "/echo";
     tokio::spawn(tasks.task(async move {
@@ -31,15 +31,15 @@ pub async fn answer(mut request: Request) -> Response {
 }
 
 /// Opens an authenticated connection and upgrades it.
-async fn upgraded(door: &Open, path: &str) -> Stream {
-    let ask = format!(
+async fn upgraded(server: &TestServer, path: &str) -> Stream {
+    let request = format!(
         "GET {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: {AUTHORIZATION}\r\n\
          Connection: upgrade\r\nUpgrade: test\r\n\r\n"
     );
-    let mut stream = door.raw(ask.as_bytes()).await;
+    let mut stream = server.raw(request.as_bytes()).await;
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
-        head.push(stream.read_u8().await.expect("an answer"));
+        head.push(stream.read_u8().await.expect("a response"));
     }
     assert!(head.starts_with(b"HTTP/1.1 101 "), "{}", String::from_utf8_lossy(&head));
     stream
@@ -54,13 +54,13 @@ async fn echoes(stream: &mut Stream) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn one_port_has_grpc_and_upgrades() {
-    let door = Open::new();
-    let client = door.client();
+    let server = TestServer::new();
+    let client = server.client();
     assert!(is_served(&client).await);
-    let mut stream = upgraded(&door, "/echo").await;
+    let mut stream = upgraded(&server, "/echo").await;
     assert!(echoes(&mut stream).await && is_served(&client).await && echoes(&mut stream).await);
     // A browser that was offered extended CONNECT would open its WebSockets over HTTP/2.
-    let mut stream = door.raw(&[PREFACE, &frame(SETTINGS, 0, 0, &[])].concat()).await;
+    let mut stream = server.raw(&[PREFACE, &frame(SETTINGS, 0, 0, &[])].concat()).await;
     let mut head = [0; 9];
     stream.read_exact(&mut head).await.expect("a frame");
     assert_eq!(head[3], SETTINGS);
@@ -73,9 +73,9 @@ async fn one_port_has_grpc_and_upgrades() {
 
 #[tokio::test(start_paused = true)]
 async fn an_upgraded_connection_has_a_budget_of_bytes() {
-    let door = Open::new();
-    let mut modest = upgraded(&door, "/echo").await;
-    let (mut read, mut write) = split(upgraded(&door, "/echo").await);
+    let server = TestServer::new();
+    let mut modest = upgraded(&server, "/echo").await;
+    let (mut read, mut write) = split(upgraded(&server, "/echo").await);
     let reading = tokio::spawn(async move { read.read_to_end(&mut Vec::new()).await });
     let mut sent = 0;
     while sent < 100 << 20 && write.write_all(&[7; 1024]).await.is_ok() {
@@ -93,20 +93,20 @@ async fn an_upgraded_connection_has_a_budget_of_bytes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_upgraded_connection_that_says_nothing_for_long_is_closed() {
-    let door = Open::new();
-    let mut lively = upgraded(&door, "/echo").await;
-    let mut silent = upgraded(&door, "/echo").await;
+async fn an_idle_upgraded_connection_is_closed() {
+    let server = TestServer::new();
+    let mut active = upgraded(&server, "/echo").await;
+    let mut silent = upgraded(&server, "/echo").await;
     let began = Instant::now();
     let silent = tokio::spawn(async move {
         let _ = silent.read_to_end(&mut Vec::new()).await;
         began.elapsed().as_secs()
     });
     // The server does not read from this connection, and the client does not read what the server writes.
-    let mut stuck = upgraded(&door, "/pour").await;
+    let mut stuck = upgraded(&server, "/pour").await;
     for _ in 0..12 {
         sleep(Duration::from_secs(300)).await;
-        assert!(echoes(&mut lively).await);
+        assert!(echoes(&mut active).await);
     }
     assert_eq!(silent.await.expect("read"), 600);
     assert!(stuck.write_all(b"is anybody there?").await.is_err(), "it is closed");

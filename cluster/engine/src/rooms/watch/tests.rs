@@ -23,7 +23,7 @@ fn apply(hub: &WatchHub, index: u64, room: u64, first: u64, count: u64) {
     hub.applied(index, &[(code(room), events)]);
 }
 
-fn lasts(watcher: &mut Subscription, cursor: u64) -> Vec<u64> {
+fn revisions_after(watcher: &mut Subscription, cursor: u64) -> Vec<u64> {
     watcher.all_after(cursor).iter().map(|batch| batch.last).collect()
 }
 
@@ -34,19 +34,19 @@ fn resumes_after_any_entry_that_is_kept() {
     apply(&hub, 2, 1, 2, 2);
     apply(&hub, 3, 1, 4, 1);
     let mut watcher = hub.subscribe(&code(1), Revision(4));
-    assert_eq!(lasts(&mut watcher, 0), [1, 3, 4]);
-    assert_eq!(lasts(&mut watcher, 1), [3, 4]);
+    assert_eq!(revisions_after(&mut watcher, 0), [1, 3, 4]);
+    assert_eq!(revisions_after(&mut watcher, 1), [3, 4]);
     assert_eq!(watcher.next(2), Next::Missed, "an entry's events come together");
     assert_eq!(watcher.next(4), Next::UpToDate { applied: 3 });
     assert_eq!(watcher.next(5), Next::Ahead);
 }
 
 #[test]
-fn watchers_are_told_how_far_the_node_is() {
+fn watchers_get_the_applied_index() {
     let hub = Arc::new(WatchHub::default());
     apply(&hub, 7, 1, 1, 2);
     let mut watcher = hub.subscribe(&code(1), Revision(2));
-    let Next::Batch(batch) = watcher.next(0) else { panic!("there is one") };
+    let Next::Batch(batch) = watcher.next(0) else { panic!("expected a batch") };
     let message = v1::WatchMessage::decode(batch.message.slice(5..)).expect("a message");
     let Some(Kind::Events(events)) = message.kind else { panic!("events") };
     assert_eq!((events.events.len(), events.index), (2, 7));
@@ -58,14 +58,14 @@ fn watchers_are_told_how_far_the_node_is() {
 }
 
 #[tokio::test]
-async fn wakes_for_what_comes() {
+async fn a_new_event_wakes_the_watcher() {
     let hub = Arc::new(WatchHub::default());
     let mut watcher = hub.subscribe(&code(1), Revision(7));
     assert_eq!(watcher.next(7), Next::UpToDate { applied: 0 });
     apply(&hub, 9, 1, 8, 1);
     watcher.changed().await;
-    assert_eq!(lasts(&mut watcher, 7), [8]);
-    assert_eq!(watcher.next(6), Next::Missed, "that was before anybody kept it");
+    assert_eq!(revisions_after(&mut watcher, 7), [8]);
+    assert_eq!(watcher.next(6), Next::Missed, "that precedes the history");
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn a_room_keeps_its_last_entries() {
     let count = ROOM_BATCHES_MAX as u64 + 10;
     (1..=count).for_each(|revision| apply(&hub, revision, 1, revision, 1));
     assert_eq!(watcher.next(9), Next::Missed);
-    assert_eq!(lasts(&mut watcher, 10), Vec::from_iter(11..=count));
+    assert_eq!(revisions_after(&mut watcher, 10), Vec::from_iter(11..=count));
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn all_rooms_together_are_bounded() {
 }
 
 #[test]
-fn a_watcher_that_takes_nothing_is_dropped() {
+fn a_watcher_that_stops_reading_is_dropped() {
     let hub = Arc::new(WatchHub::default());
     let slow = hub.subscribe(&code(1), Revision(0));
     let quick = hub.subscribe(&code(1), Revision(0));

@@ -89,21 +89,21 @@ mod tests {
 
     use super::*;
 
-    struct Tells(usize, Sender<usize>);
+    struct RecordingWaker(usize, Sender<usize>);
 
-    impl Wake for Tells {
+    impl Wake for RecordingWaker {
         fn wake(self: Arc<Self>) {
             self.1.send(self.0).expect("the test listens");
         }
     }
 
     #[test]
-    fn who_came_first_is_woken_first_and_who_has_left_is_not() {
+    fn waiters_are_woken_in_order_and_dropped_ones_are_not() {
         let waiters = Waiters::default();
-        let (tell, woken) = channel();
+        let (sender, woken) = channel();
         let mut all: Vec<_> = (0..4).map(|_| waiters.join()).collect();
         for number in [2, 0, 3, 1, 0] {
-            let waker = Waker::from(Arc::new(Tells(number, tell.clone())));
+            let waker = Waker::from(Arc::new(RecordingWaker(number, sender.clone())));
             assert!(
                 pin!(all[number].changed()).poll(&mut Context::from_waker(&waker)).is_pending()
             );
@@ -114,11 +114,11 @@ mod tests {
     }
 
     #[test]
-    fn news_is_kept_until_it_was_seen() {
+    fn a_change_is_pending_until_it_is_seen() {
         let waiters = Waiters::default();
         waiters.wake();
         let mut waiter = waiters.join();
-        assert!(waiter.changed().now_or_never().is_none(), "that was before it came");
+        assert!(waiter.changed().now_or_never().is_none(), "the change preceded the waiter");
         waiters.wake();
         assert!(waiter.changed().now_or_never().is_some());
         assert!(waiter.changed().now_or_never().is_none());

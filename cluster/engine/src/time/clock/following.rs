@@ -5,7 +5,7 @@ use jam_proto::sync::slew::STEP_NS;
 use jam_proto::sync::{Doubt, Estimate, Probe, SharedMap};
 
 use super::NodeClock;
-use super::state::{HOLDOVER_PPB, Lead};
+use super::state::{HOLDOVER_PPB, Role};
 
 /// After this many bursts, the filter's estimate of the drift is better than the drift that the map already has.
 const DRIFT_BURSTS_MIN: u32 = 30;
@@ -25,14 +25,14 @@ impl NodeClock {
     /// Adds a burst of probes to what is `known` about the leader's clock, and disciplines this clock to the result.
     pub fn learn(&self, burst: &Burst, known: &mut LeaderClock) -> Learned {
         self.notices_sleep();
-        if known.slept(self.sleeps()) {
+        if known.slept(self.suspend_count()) {
             return Learned::Slept;
         }
-        let against = self.contradictions(&burst.probes, burst.source().epoch);
-        let stood_still = !against.is_empty();
+        let contradicting = self.contradictions(&burst.probes, burst.source().epoch);
+        let stood_still = !contradicting.is_empty();
         if stood_still {
             known.forget();
-            known.observe(&Burst { probes: against, last: burst.last.clone() });
+            known.observe(&Burst { probes: contradicting, last: burst.last.clone() });
         } else {
             known.observe(burst);
         }
@@ -57,10 +57,11 @@ impl NodeClock {
         let contradicts = |probe: &&Probe| {
             let raw_ns = probe.raw_middle_ns();
             let off_ns = probe.shared_middle().since(state.map.at(raw_ns)).as_nanos();
-            let bound_ns = state.doubt_at(raw_ns).bound_ns.saturating_add(probe.rtt_ns() / 2);
+            let bound_ns =
+                state.error_to_latest_at(raw_ns).bound_ns.saturating_add(probe.rtt_ns() / 2);
             off_ns.saturating_abs() > bound_ns.saturating_add(STEP_NS)
         };
-        let follows = state.lead == Lead::Following && state.epoch == epoch;
+        let follows = state.role == Role::Following && state.epoch == epoch;
         burst.iter().filter(|_| follows).filter(contradicts).copied().collect()
     }
 
@@ -77,7 +78,7 @@ impl NodeClock {
         raw_ns: i64,
     ) -> Option<i64> {
         self.change(|state| {
-            if state.lead != Lead::Following || term < state.heard.term {
+            if state.role != Role::Following || term < state.latest.term {
                 return None;
             }
             let target = estimate.map.anchored(raw_ns);
@@ -100,8 +101,8 @@ impl NodeClock {
                 state.doubt = learned.plus(Doubt::new(off_ns.abs(), apart_ppb));
             }
             (state.epoch, state.last_epoch) = (epoch, epoch);
-            state.sure_raw_ns = raw_ns;
-            (state.term, state.reference) = (term, state.heard);
+            state.measured_raw_ns = raw_ns;
+            (state.term, state.reference) = (term, state.latest);
             Some(off_ns)
         })
     }

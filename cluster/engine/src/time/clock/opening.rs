@@ -9,7 +9,7 @@ use jam_proto::wire::log::v1::ClockEpoch;
 use jam_proto::wire::peer::v1::ReadClockReply;
 
 use super::NodeClock;
-use super::state::{CONTINUED_BOUND_NS_MAX, Lead, State, continued_bound_ns_max};
+use super::state::{CONTINUED_BOUND_NS_MAX, Role, State, continued_bound_ns_max};
 
 /// The error bound (52 days) that a leader declares if it cannot continue the time and no epoch number is left to signal that.
 /// The log sums bounds up, and a sum of many of these still does not reach the value for "unknown".
@@ -26,7 +26,7 @@ impl NodeClock {
     pub fn continues(&self, succession: &Succession, last_stamp: SharedTime) -> bool {
         self.notices_sleep();
         let mut state = **self.state.load();
-        state.hear(succession);
+        state.note_succession(succession);
         state.continues(succession, last_stamp, self.raw_ns()).is_some()
     }
 
@@ -62,21 +62,21 @@ impl NodeClock {
             if jam_proto::planted::Bug::WallClockTime.is_planted() {
                 state.map = SlewedMap::settled(self.wall_clock_map(raw_ns));
             }
-            state.hear(succession);
-            (state.lead, state.has_run_on) = (Lead::Opening, false);
-            let begun = match state.continues(succession, last_stamp, raw_ns) {
-                Some(doubt) => Begun::Continued(doubt),
+            state.note_succession(succession);
+            (state.role, state.has_run_on) = (Role::Opening, false);
+            let start = match state.continues(succession, last_stamp, raw_ns) {
+                Some(doubt) => Start::Continued(doubt),
                 // A leader that was suspended reopens the same term. All nodes identify its time by term and epoch, so it must
                 // not adopt another node's time under that pair. It ends the epoch instead.
                 None => {
-                    let adopts = succession.term < term;
-                    begin_with_others(state, succession, last_stamp, others, raw_ns, adopts)
+                    let may_adopt = succession.term < term;
+                    begin_with_others(state, succession, last_stamp, others, raw_ns, may_adopt)
                 }
             };
             let shared = state.map.at(raw_ns);
             let drift = state.map.drift();
-            match begun {
-                Begun::Continued(doubt) => {
+            match start {
+                Start::Continued(doubt) => {
                     state.map = SlewedMap::settled(SharedMap { raw_ns, shared, drift });
                     ClockEpoch {
                         epoch: succession.epoch,
@@ -89,7 +89,7 @@ impl NodeClock {
                         stopped_at: None,
                     }
                 }
-                Begun::Anew(floor) => {
+                Start::NewEpoch(floor) => {
                     state.set(SharedMap { raw_ns, shared: floor, drift });
                     // The map belongs to no epoch until the entry is committed, because it is invalid if another node wins.
                     state.epoch = 0;
@@ -146,11 +146,11 @@ impl NodeClock {
 }
 
 /// How a leadership begins.
-enum Begun {
+enum Start {
     /// The time of the current epoch continues, with this error bound.
     Continued(Doubt),
     /// A new epoch starts at this floor.
-    Anew(SharedTime),
+    NewEpoch(SharedTime),
 }
 
 /// Handles a node that cannot continue its own time. It adopts another node's time if `may_adopt` is set and a reading is good
@@ -161,19 +161,19 @@ fn begin_with_others(
     last_stamp: SharedTime,
     others: &[Reading],
     raw_ns: i64,
-    adopts: bool,
-) -> Begun {
+    may_adopt: bool,
+) -> Start {
     let mut all = others.to_vec();
     all.push(state.reading(raw_ns));
     let known = match readings::judge(&all, succession, last_stamp, raw_ns) {
         // Distance does not raise this limit: on a jittery path, a few quick readings really are off by much of their bound.
-        Found::Now(reading, doubt) if adopts && doubt.bound_ns < CONTINUED_BOUND_NS_MAX => {
+        Found::Now(reading, doubt) if may_adopt && doubt.bound_ns < CONTINUED_BOUND_NS_MAX => {
             // The relative rate of the crystals is known if this map followed the current epoch.
             let followed = state.epoch == succession.epoch
-                && state.doubt_at(raw_ns).drift_ppb <= CRYSTALS_APART_PPB;
+                && state.error_to_latest_at(raw_ns).drift_ppb <= CRYSTALS_APART_PPB;
             let drift = if followed { state.map.drift() } else { 0.0 };
             state.adopt(&reading, drift);
-            return Begun::Continued(doubt);
+            return Start::Continued(doubt);
         }
         Found::Now(reading, _) => {
             state.has_run_on = true;
@@ -182,5 +182,5 @@ fn begin_with_others(
         Found::AtLeast(shared) => shared,
         Found::Nothing => last_stamp,
     };
-    Begun::Anew(floor::cut(known.max(last_stamp), last_stamp))
+    Start::NewEpoch(floor::cut(known.max(last_stamp), last_stamp))
 }

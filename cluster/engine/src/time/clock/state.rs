@@ -33,15 +33,15 @@ pub struct State {
     pub last_epoch: u64,
     /// The error bound relative to the reference, as of `measured_raw_ns`.
     pub doubt: Doubt,
-    pub sure_raw_ns: i64,
+    pub measured_raw_ns: i64,
     /// The term of the reference.
     pub term: u64,
     /// The succession up to the reference. If the reference's `ClockEpoch` has not been applied yet, it ends with an earlier
     /// leader, which can only widen the bound.
     pub reference: Succession,
     /// The succession up to the latest known leader.
-    pub heard: Succession,
-    pub lead: Lead,
+    pub latest: Succession,
+    pub role: Role,
     /// The last opening began a new epoch from a clock that never stopped, and was only too uncertain to be continued.
     pub has_run_on: bool,
     /// Time is continued below this bound, ns.
@@ -50,30 +50,30 @@ pub struct State {
 
 /// The role of this node's map.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lead {
+pub enum Role {
     /// The map follows another node's time.
     Following,
     /// This node was elected, and its `ClockEpoch` is not committed yet.
     Opening,
     /// This map is the reference, in this term.
-    Leads(u64),
+    Leading(u64),
 }
 
 impl State {
     /// Returns the error bound relative to the reference.
-    pub fn own_doubt_at(&self, raw_ns: i64) -> Doubt {
-        match self.lead {
-            Lead::Leads(_) => Doubt { bound_ns: 0, drift_ppb: HOLDOVER_PPB },
-            Lead::Following | Lead::Opening => {
-                self.doubt.after(raw_ns.saturating_sub(self.sure_raw_ns))
+    pub fn error_to_reference_at(&self, raw_ns: i64) -> Doubt {
+        match self.role {
+            Role::Leading(_) => Doubt { bound_ns: 0, drift_ppb: HOLDOVER_PPB },
+            Role::Following | Role::Opening => {
+                self.doubt.after(raw_ns.saturating_sub(self.measured_raw_ns))
             }
         }
     }
 
     /// Returns the error bound relative to the latest known leader.
-    pub fn doubt_at(&self, raw_ns: i64) -> Doubt {
-        let since_reference = self.heard.doubt_from(&self.reference, self.map.at(raw_ns));
-        self.own_doubt_at(raw_ns).plus(since_reference)
+    pub fn error_to_latest_at(&self, raw_ns: i64) -> Doubt {
+        let since_reference = self.latest.doubt_from(&self.reference, self.map.at(raw_ns));
+        self.error_to_reference_at(raw_ns).plus(since_reference)
     }
 
     /// Returns the error bound with which this map would continue the time as the leader after `succession`, or `None` if it
@@ -85,12 +85,12 @@ impl State {
         raw_ns: i64,
     ) -> Option<Doubt> {
         let here = self.map.at(raw_ns);
-        let doubt = self.doubt_at(raw_ns);
-        let goes_on = succession.epoch > 0
+        let doubt = self.error_to_latest_at(raw_ns);
+        let can_continue = succession.epoch > 0
             && self.epoch == succession.epoch
             && doubt.bound_ns < self.bound_ns_max
             && !is_behind(here, doubt, last_stamp);
-        goes_on.then_some(doubt)
+        can_continue.then_some(doubt)
     }
 
     /// Returns the reading that this clock reports at `raw_ns`.
@@ -100,7 +100,7 @@ impl State {
             shared: self.map.at(raw_ns),
             epoch: self.last_epoch,
             continued: self.epoch > 0,
-            doubt: self.own_doubt_at(raw_ns),
+            doubt: self.error_to_reference_at(raw_ns),
             reference: self.reference,
         }
     }
@@ -110,7 +110,7 @@ impl State {
         let Reading { raw_ns, shared, epoch, doubt, reference, .. } = *reading;
         self.set(SharedMap { raw_ns, shared, drift });
         (self.epoch, self.last_epoch) = (epoch, epoch);
-        (self.doubt, self.sure_raw_ns) = (doubt, raw_ns);
+        (self.doubt, self.measured_raw_ns) = (doubt, raw_ns);
         (self.term, self.reference) = (reference.term, reference);
     }
 
@@ -120,12 +120,12 @@ impl State {
         self.set_raw_ns = map.raw_ns;
     }
 
-    pub fn hear(&mut self, succession: &Succession) {
+    pub fn note_succession(&mut self, succession: &Succession) {
         // A restarted node applies entries again that it already knew when it stopped.
-        if succession.term < self.heard.term {
+        if succession.term < self.latest.term {
             return;
         }
-        self.heard = *succession;
+        self.latest = *succession;
         if (self.term, self.epoch) == (succession.term, succession.epoch) {
             self.reference = *succession;
         }

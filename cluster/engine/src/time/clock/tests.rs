@@ -19,7 +19,7 @@ struct Machine {
     slept_ns: AtomicI64,
     slewed_ns: AtomicI64,
     /// A one-time delay between two readings, as if the thread were preempted.
-    held_up_ns: AtomicI64,
+    preempted_ns: AtomicI64,
 }
 
 impl Clock for Machine {
@@ -30,7 +30,7 @@ impl Clock for Machine {
         self.raw_ns() + self.slewed_ns.load(Relaxed)
     }
     fn boottime_ns(&self) -> i64 {
-        self.raw_ns.fetch_add(self.held_up_ns.swap(0, Relaxed), Relaxed);
+        self.raw_ns.fetch_add(self.preempted_ns.swap(0, Relaxed), Relaxed);
         self.mono_ns() + self.slept_ns.load(Relaxed)
     }
     fn wall(&self) -> std::time::SystemTime {
@@ -137,19 +137,19 @@ fn the_first_leader_opens_epoch_one() {
 
 /// The log of an older build may hold the highest possible epoch.
 #[test]
-fn after_the_last_epoch_a_leader_goes_on_in_it_and_says_that_time_was_lost() {
+fn at_the_highest_epoch_a_leader_keeps_it_and_declares_the_time_lost() {
     let clock = resume(None, "boot", awake(SECOND));
     let mut log = Log::default();
     log.commit(&ClockEpoch { epoch: u64::MAX, term: 1, ..ClockEpoch::default() });
     let opened = log.elect(&clock, 2, 2 * SECOND);
     assert_eq!((opened.epoch, opened.term), (u64::MAX, 2));
-    assert_eq!(opened.error_bound_ns, LOST_BOUND_NS, "it is not the time of those before");
+    assert_eq!(opened.error_bound_ns, LOST_BOUND_NS, "the time of earlier leaders is lost");
     assert_eq!(clock.error_bound_ns(), 0, "it is the leader's own");
     assert_eq!((clock.leads_in(), clock.epoch()), (Some(2), u64::MAX));
 }
 
 #[test]
-fn a_restart_in_the_same_boot_goes_on() {
+fn a_restart_in_the_same_boot_continues_the_time() {
     let (saved, log) = saved_at(SECOND);
     let clock = resume(Some(&saved), "boot", awake(11 * SECOND));
     assert_eq!(seconds(clock.at(11 * SECOND)), 3610, "time ran on while it was down");
@@ -160,7 +160,7 @@ fn a_restart_in_the_same_boot_goes_on() {
 }
 
 #[test]
-fn leaders_that_came_and_went_meanwhile_count() {
+fn intervening_leaders_add_to_the_error_bound() {
     let (saved, mut log) = saved_at(SECOND);
     let clock = resume(Some(&saved), "boot", awake(11 * SECOND));
     // The next leader had bounds of 2 ms and 100 ppm, and the one after it 30 µs and 1 ppm.
@@ -173,16 +173,16 @@ fn leaders_that_came_and_went_meanwhile_count() {
     clock.step_down();
     log.elect_another(5, clock.at(8 * SECOND), Doubt::new(8_000_000, 0));
     let opened = clock.open(&log.0, SharedTime(0), (6, 1), &[], 11 * SECOND);
-    assert_eq!(opened.epoch, 2, "too much to go on with");
+    assert_eq!(opened.epoch, 2, "the bound is too large to continue");
 }
 
 #[test]
-fn a_leader_that_was_followed_is_off_what_its_followers_say() {
+fn a_former_leader_takes_on_the_error_bound_of_its_successor() {
     let (clock, mut log) = leader_at(0);
     log.elect_another(2, clock.at(0), Doubt::new(700_000, 0));
     assert_eq!(clock.error_bound_ns(), 0);
     clock.hear(&log.0);
-    assert_eq!(clock.error_bound_ns(), 700_000, "also before it knows that it leads no more");
+    assert_eq!(clock.error_bound_ns(), 700_000, "even before it steps down");
     clock.step_down();
     assert_eq!(clock.error_bound_ns(), 700_000);
     // It saves only the bound relative to its own leadership. The rest is in the log.
@@ -191,7 +191,7 @@ fn a_leader_that_was_followed_is_off_what_its_followers_say() {
 }
 
 #[test]
-fn a_follower_counts_from_the_leader_that_it_followed() {
+fn the_bound_of_a_follower_is_relative_to_the_leader_that_it_measured() {
     let (_, mut log) = leader_at(0);
     let clock = resume(None, "boot", awake(0));
     clock.discipline(&estimate(0), 1, (1, 1), SECOND);
@@ -216,7 +216,7 @@ fn a_follower_counts_from_the_leader_that_it_followed() {
 }
 
 #[test]
-fn a_drift_that_was_not_learned_yet_is_part_of_the_doubt() {
+fn an_unmeasured_drift_widens_the_error_bound() {
     let clock = resume(None, "boot", awake(0));
     let first = Estimate { drift_sigma_ppb: 70_000, ..estimate(0) };
     clock.discipline(&first, 1, (1, 1), SECOND);
@@ -269,7 +269,7 @@ fn a_new_leader_runs_at_one_rate() {
 }
 
 #[test]
-fn a_long_rest_a_reboot_and_a_suspend_bump() {
+fn a_long_downtime_a_reboot_and_a_suspend_each_start_a_new_epoch() {
     let (saved, log) = saved_at(SECOND);
     let slept = Awake { raw_ns: 2 * SECOND, ahead_ns: 9 * SECOND };
     for (name, clock, raw_ns, floor_s) in [
@@ -313,7 +313,7 @@ fn a_follower_steps_into_an_epoch_and_slews_within_it() {
 }
 
 #[test]
-fn a_leader_that_slept_leads_no_more_and_bumps() {
+fn a_suspended_leader_stops_leading_and_starts_a_new_epoch() {
     let machine = Arc::new(Machine::default());
     let clock = NodeClock::resume(machine.clone(), None, "boot", Awake::look(machine.as_ref()));
     let mut log = Log::default();
@@ -321,8 +321,8 @@ fn a_leader_that_slept_leads_no_more_and_bumps() {
     let mut broken = clock.broken();
     machine.raw_ns.store(5 * SECOND, Relaxed);
     assert!(!clock.notices_sleep());
-    machine.held_up_ns.store(SECOND, Relaxed);
-    assert!(!clock.notices_sleep(), "it was held up in the middle of a look");
+    machine.preempted_ns.store(SECOND, Relaxed);
+    assert!(!clock.notices_sleep(), "it was preempted during a sample");
     assert_eq!(clock.leads_in(), Some(1));
 
     machine.slept_ns.store(SECOND / 10, Relaxed);
@@ -336,7 +336,7 @@ fn a_leader_that_slept_leads_no_more_and_bumps() {
 }
 
 #[test]
-fn an_answer_that_came_after_a_sleep_is_told_apart() {
+fn a_sleep_watch_detects_only_later_suspends() {
     let machine = Arc::new(Machine::default());
     let clock = NodeClock::resume(machine.clone(), None, "boot", Awake::look(machine.as_ref()));
     machine.slept_ns.store(SECOND, Relaxed);
@@ -349,13 +349,13 @@ fn an_answer_that_came_after_a_sleep_is_told_apart() {
 }
 
 #[test]
-fn whoever_measures_a_map_is_told_when_it_was_set_to_another_time() {
+fn set_raw_ns_changes_with_a_step_and_not_with_a_slew() {
     let clock = resume(None, "boot", awake(SECOND));
     assert_eq!(clock.set_raw_ns(), SECOND);
     clock.discipline(&estimate(50 * SECOND), 1, (1, 1), 2 * SECOND);
     assert_eq!(clock.set_raw_ns(), 2 * SECOND, "it stepped into an epoch");
     clock.discipline(&estimate(50 * SECOND + 200_000), 2, (1, 1), 3 * SECOND);
-    assert_eq!(clock.set_raw_ns(), 2 * SECOND, "it was steered");
+    assert_eq!(clock.set_raw_ns(), 2 * SECOND, "it was slewed");
     // A new process that continues the clock has the same map, and one that cannot has a new one.
     let saved = clock.to_save("boot", awake(4 * SECOND));
     assert_eq!(resume(Some(&saved), "boot", awake(5 * SECOND)).set_raw_ns(), 2 * SECOND);

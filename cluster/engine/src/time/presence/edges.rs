@@ -44,7 +44,7 @@ impl Presence {
         if sequence == 0 {
             inner.drop_edge(node, now);
         }
-        let (mut heard, mut connected) =
+        let (mut with_listeners, mut connected) =
             inner.edges.remove(&node).map(|it| (it.rooms, it.guests)).unwrap_or_default();
         for (code, mut summary) in codes.into_iter().zip(rooms) {
             for named in &mut summary.named {
@@ -52,8 +52,8 @@ impl Presence {
                 named.person = Bytes::copy_from_slice(&named.person);
             }
             match summary.devices {
-                0 => heard.remove(&code),
-                _ => heard.insert(code.clone()),
+                0 => with_listeners.remove(&code),
+                _ => with_listeners.insert(code.clone()),
             };
             inner.set_summary(node, &code, summary, now);
         }
@@ -64,7 +64,8 @@ impl Presence {
             inner.guests.leave_edge(guest, now);
         }
         let next_sequence = sequence + 1;
-        let edge = Edge { session, next_sequence, seen: now, rooms: heard, guests: connected };
+        let edge =
+            Edge { session, next_sequence, seen: now, rooms: with_listeners, guests: connected };
         inner.edges.insert(node, edge);
         Ok(true)
     }
@@ -109,7 +110,7 @@ impl Inner {
         let old = self.rooms.get(room).and_then(|it| it.summaries.get(&node));
         self.edge_devices -= old.map_or(0, |it| u64::from(it.devices));
         self.edge_devices += u64::from(summary.devices);
-        self.change(room, now, |heard| heard.set_summary(node, summary));
+        self.change(room, now, |in_room| in_room.set_summary(node, summary));
     }
 }
 

@@ -9,7 +9,7 @@ use jam_proto::ids::PersonId;
 use tokio::time::Instant;
 
 use super::Presence;
-use super::heard::release;
+use super::room::release;
 
 /// A guest counts as connected for this long after the last report, which covers a move to another node.
 const GRACE: Duration = Duration::from_secs(30);

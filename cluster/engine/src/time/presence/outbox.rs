@@ -12,7 +12,7 @@ use jam_proto::wire::peer::v1::{EdgePresence, NamedListener, PresenceSummary, Si
 use jam_proto::wire::v1::Listener;
 use prost::Message;
 
-use super::heard::{Heard, party, resample};
+use super::room::{RoomPresence, party, resample};
 use super::{NAMES_MAX, Presence, identity};
 
 /// An unchanged room is sent once in this many rounds, for its listeners' statistics.
@@ -68,7 +68,7 @@ impl Outbox {
         self.round += 1;
         let mut before = std::mem::take(&mut self.rooms);
         // Only a leader pauses rooms, so nothing else empties this on an edge.
-        presence.lock().unheard.clear();
+        presence.lock().idle_since.clear();
         let codes: Vec<RoomCode> = presence.lock().rooms.keys().cloned().collect();
         for code in codes {
             let summary =
@@ -115,22 +115,22 @@ impl Outbox {
     }
 }
 
-fn summarize(code: &RoomCode, heard: &Heard, leader_rtt: Duration) -> PresenceSummary {
-    let mut sites = Party::of_streams(heard.streams());
+fn summarize(code: &RoomCode, in_room: &RoomPresence, leader_rtt: Duration) -> PresenceSummary {
+    let mut sites = Party::of_streams(in_room.streams());
     sites.sort_unstable_by_key(|it| (it.need, it.rtt_ns));
     let delays = resample(&sites, sites.len().min(DELAYS_MAX)).map(|site| SiteDelay {
         rtt_ns: site.rtt_ns + leader_rtt.as_nanos() as i64,
         need_ns: site.need.ns,
         is_unsteady: site.need.is_unsteady,
     });
-    let named = heard.named().take(NAMES_MAX).map(|(id, listener)| NamedListener {
+    let named = in_room.named().take(NAMES_MAX).map(|(id, listener)| NamedListener {
         person: id.map(PersonId::to_wire).unwrap_or_default().into(),
         listener: Some(Listener::clone(listener)),
     });
     PresenceSummary {
         room: code.to_string(),
-        devices: heard.devices() as u32,
-        people: heard.people.keys().copied().collect(),
+        devices: in_room.devices() as u32,
+        people: in_room.people.keys().copied().collect(),
         named: named.collect(),
         sites: sites.len() as u32,
         delays: delays.collect(),

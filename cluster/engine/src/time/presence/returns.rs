@@ -7,11 +7,11 @@ use jam_proto::wire::v1::Listener;
 use tokio::time::Instant;
 
 use super::{Presence, StreamId};
-use crate::time::heard::Return;
+use crate::time::heard::ReturnReport;
 
 #[derive(Debug, Default)]
 pub(super) struct Returns {
-    rooms: BTreeMap<RoomCode, Vec<Return>>,
+    rooms: BTreeMap<RoomCode, Vec<ReturnReport>>,
     streams: BTreeSet<StreamId>,
 }
 
@@ -24,7 +24,7 @@ impl Returns {
     }
 
     pub fn note(&mut self, room: &RoomCode, listener: &Listener) {
-        if let Some(returned) = Return::of(listener) {
+        if let Some(returned) = ReturnReport::of(listener) {
             self.rooms.entry(room.clone()).or_default().push(returned);
         }
     }
@@ -38,7 +38,7 @@ impl Presence {
         self.lock().returns = Some(Returns::default());
     }
 
-    pub(crate) fn returns(&self, room: &RoomCode) -> Vec<Return> {
+    pub(crate) fn returns(&self, room: &RoomCode) -> Vec<ReturnReport> {
         let inner = self.lock();
         inner.returns.as_ref().and_then(|it| it.rooms.get(room)).cloned().unwrap_or_default()
     }

@@ -49,7 +49,7 @@ fn another_nodes_time_is_continued() {
 }
 
 #[test]
-fn a_time_that_is_too_doubtful_raises_the_floor() {
+fn a_reading_that_is_too_uncertain_only_raises_the_floor() {
     let (clock, log) = without_file();
     // The distance of the voters does not raise this limit.
     clock.set_round_trip(std::time::Duration::from_millis(150));
@@ -77,7 +77,7 @@ fn a_term_has_one_time_in_an_epoch() {
 }
 
 #[test]
-fn where_all_stopped_time_goes_on_where_it_stopped() {
+fn if_all_clocks_stopped_the_time_resumes_where_it_stopped() {
     let (clock, log) = without_file();
     let others = [stopped(&log, 4990), stopped(&log, 5000)];
     let opened = clock.open(&log.0, at(4000), (2, 1), &others, SECOND);
@@ -85,7 +85,7 @@ fn where_all_stopped_time_goes_on_where_it_stopped() {
 }
 
 #[test]
-fn a_wrong_number_carries_nobody_far_ahead() {
+fn a_wrong_saved_time_moves_the_floor_by_a_bounded_amount() {
     let (mut saved, log) = saved_at(SECOND);
     saved.shared += Flicks::from_secs(40 * 24 * 3600).0;
     let last = at(3700);
@@ -93,7 +93,7 @@ fn a_wrong_number_carries_nobody_far_ahead() {
     let alone = clock();
     let opened = alone.open(&log.0, last, (2, 1), &[], 5 * SECOND);
     assert_eq!(SharedTime(opened.floor), last + AHEAD_MAX);
-    assert_eq!(alone.at(5 * SECOND), last + AHEAD_MAX, "as apply has it");
+    assert_eq!(alone.at(5 * SECOND), last + AHEAD_MAX, "the same limit as in apply");
     // The readings of the other voters overrule the wrong value.
     let others = [stopped(&log, 3720), stopped(&log, 3721)];
     let opened = clock().open(&log.0, last, (2, 1), &others, 5 * SECOND);
@@ -119,14 +119,14 @@ fn a_map_of_an_earlier_epoch_raises_no_floor() {
 }
 
 #[test]
-fn what_is_told_says_whether_it_ran_on() {
+fn a_reading_says_whether_the_clock_kept_running() {
     let (clock, _) = leader_at(0);
-    let told = clock.told();
-    assert_eq!((told.epoch, told.continued, told.error_bound_ns), (1, true, 0));
+    let reply = clock.told();
+    assert_eq!((reply.epoch, reply.continued, reply.error_bound_ns), (1, true, 0));
     let saved = clock.to_save("boot", awake(0));
-    let told = resume(Some(&saved), "another boot", awake(0)).told();
-    assert_eq!((told.epoch, told.continued, told.error_bound_ns), (1, false, i64::MAX));
-    assert_eq!(SharedTime(told.shared), at(3600));
-    let told = resume(None, "boot", awake(0)).told();
-    assert_eq!((told.epoch, told.continued), (0, false));
+    let reply = resume(Some(&saved), "another boot", awake(0)).told();
+    assert_eq!((reply.epoch, reply.continued, reply.error_bound_ns), (1, false, i64::MAX));
+    assert_eq!(SharedTime(reply.shared), at(3600));
+    let reply = resume(None, "boot", awake(0)).told();
+    assert_eq!((reply.epoch, reply.continued), (0, false));
 }

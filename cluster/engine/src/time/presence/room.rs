@@ -10,18 +10,18 @@ use jam_proto::wire::peer::v1::{PresenceSummary, SiteDelay};
 use jam_proto::wire::v1::Listener;
 use tokio::time::Instant;
 
-use super::{LOOK_FOR, Measured, StreamId};
+use super::{AUDIENCE_TTL, Measured, StreamId};
 
 /// The lead time is computed from about this many of the edges' sites. A site is one [`Party`] of listeners.
 pub(super) const SAMPLE_SITES: usize = 1024;
 /// With more direct listeners, a room's lead is computed only as often as they report.
 const CROWD: usize = 500;
-const CROWD_LOOK_FOR: Duration = Duration::from_secs(1);
+const CROWD_AUDIENCE_TTL: Duration = Duration::from_secs(1);
 
 /// The presence in a room that has listeners.
 #[derive(Debug, Default)]
-pub(super) struct Heard {
-    pub listeners: BTreeMap<StreamId, Present>,
+pub(super) struct RoomPresence {
+    pub listeners: BTreeMap<StreamId, DirectListener>,
     /// Keyed by the edge's node id. The values are boxed, because a B-tree node allocates space for eleven of them at once.
     pub summaries: BTreeMap<u64, Box<PresenceSummary>>,
     /// For each [`person_key`], the number of streams and summaries that have it.
@@ -34,7 +34,7 @@ pub(super) struct Heard {
 }
 
 #[derive(Debug)]
-pub(super) struct Present {
+pub(super) struct DirectListener {
     pub listener: Listener,
     pub measured: Measured,
     pub reported: Reported,
@@ -69,12 +69,12 @@ pub(super) fn release<K: Ord>(counts: &mut BTreeMap<K, u32>, key: K) {
     }
 }
 
-impl Heard {
+impl RoomPresence {
     /// Adds, replaces or removes a direct listener.
-    pub fn set_listener(&mut self, stream: StreamId, present: Option<Present>) {
-        let new = present.as_ref().map(|it| it.key);
-        let old = match present {
-            Some(present) => self.listeners.insert(stream, present),
+    pub fn set_listener(&mut self, stream: StreamId, listener: Option<DirectListener>) {
+        let new = listener.as_ref().map(|it| it.key);
+        let old = match listener {
+            Some(listener) => self.listeners.insert(stream, listener),
             None => self.listeners.remove(&stream),
         };
         self.replace_people(old.map(|it| it.key).as_slice(), new.as_slice());
@@ -133,7 +133,7 @@ impl Heard {
 
     /// The direct listeners, as input for computing the lead time.
     pub fn streams(&self) -> impl Iterator<Item = Stream<'_>> {
-        self.listeners.values().map(|Present { listener, measured, reported, .. }| Stream {
+        self.listeners.values().map(|DirectListener { listener, measured, reported, .. }| Stream {
             origin: measured.origin,
             user: &listener.user,
             has_sound: measured.has_sound,
@@ -147,16 +147,16 @@ impl Heard {
         self.summaries.values().map(|it| it.sites as usize).sum()
     }
 
-    /// Samples about `most` of the edges' sites. Each edge is weighted by its number of sites.
-    pub fn sample_edges(&self, most: usize) -> impl Iterator<Item = Party> {
-        let all = self.edge_sites().max(most);
-        let share = move |sites: u32| (sites as usize * most).div_ceil(all);
+    /// Samples about `count` of the edges' sites. Each edge is weighted by its number of sites.
+    pub fn sample_edges(&self, count: usize) -> impl Iterator<Item = Party> {
+        let all = self.edge_sites().max(count);
+        let share = move |sites: u32| (sites as usize * count).div_ceil(all);
         self.summaries.values().flat_map(move |it| resample(&it.delays, share(it.sites))).map(party)
     }
 
     pub fn audience(&mut self, now: Instant) -> &Audience {
-        let kept = if self.listeners.len() > CROWD { CROWD_LOOK_FOR } else { LOOK_FOR };
-        let cached = self.audience.take().filter(|(_, at)| now < *at + kept);
+        let ttl = if self.listeners.len() > CROWD { CROWD_AUDIENCE_TTL } else { AUDIENCE_TTL };
+        let cached = self.audience.take().filter(|(_, at)| now < *at + ttl);
         let audience = cached.unwrap_or_else(|| {
             let mut direct = Party::of_streams(self.streams());
             direct.sort_unstable_by_key(|it| it.need);

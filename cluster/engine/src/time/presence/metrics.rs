@@ -11,12 +11,12 @@ const PER_REPORT_MAX: u64 = 10;
 
 /// Sums over all listeners that have reported to this node.
 #[derive(Debug, Default)]
-pub(super) struct Mishaps {
+pub(super) struct PlaybackFaults {
     underruns: u64,
     gaps: u64,
 }
 
-impl Mishaps {
+impl PlaybackFaults {
     /// Counts what is new in a report. A stream's first report counts nothing: another node may have counted that.
     pub(super) fn note(&mut self, before: Option<&Listener>, now: &Listener) {
         let Some(before) = before else { return };
@@ -28,18 +28,18 @@ impl Mishaps {
 
 impl StreamId {
     /// Relayed streams have ids from here on. A node numbers its own streams from 0, and never gets this far.
-    const FIRST_PAGE: Self = Self(1 << 63);
+    const FIRST_RELAYED: Self = Self(1 << 63);
 
     /// Returns the id for the stream of a listener whose reports a node relays.
-    pub fn of_page(page: u64) -> Self {
-        Self(page | Self::FIRST_PAGE.0)
+    pub fn of_page(number: u64) -> Self {
+        Self(number | Self::FIRST_RELAYED.0)
     }
 }
 
 impl Presence {
     /// Writes the listener metrics.
     pub fn tell(&self, page: &mut Page) {
-        let Mishaps { underruns, gaps } = self.lock().mishaps;
+        let PlaybackFaults { underruns, gaps } = self.lock().faults;
         let help = "Times that a listener's sound card got nothing in time.";
         page.counter("jam_listener_underruns_total", help, underruns);
         let help = "Times that a listener was silent while its room played.";
@@ -49,9 +49,9 @@ impl Presence {
         let opts = Opts::new("jam_listeners_by_kind", "Listeners that report to this node.");
         let kinds = IntGaugeVec::new(opts, &["kind"]).expect("the name and the label are valid");
         let streams = &self.lock().streams;
-        let pages = streams.range(StreamId::FIRST_PAGE..).count();
-        kinds.with_label_values(&["cli"]).set((streams.len() - pages) as i64);
-        kinds.with_label_values(&["web"]).set(pages as i64);
+        let relayed = streams.range(StreamId::FIRST_RELAYED..).count();
+        kinds.with_label_values(&["cli"]).set((streams.len() - relayed) as i64);
+        kinds.with_label_values(&["web"]).set(relayed as i64);
         page.add(&kinds);
     }
 }
@@ -64,17 +64,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_new_counts_and_only_so_much() {
-        let said = |underruns, silences| Listener { underruns, silences, ..Listener::default() };
-        let mut mishaps = Mishaps::default();
-        mishaps.note(None, &said(5, 5));
-        mishaps.note(Some(&said(5, 5)), &said(7, 4));
-        mishaps.note(Some(&said(7, 4)), &said(7, u64::MAX));
-        assert_eq!((mishaps.underruns, mishaps.gaps), (2, PER_REPORT_MAX));
+    fn only_increases_count_and_they_are_capped() {
+        let reported =
+            |underruns, silences| Listener { underruns, silences, ..Listener::default() };
+        let mut faults = PlaybackFaults::default();
+        faults.note(None, &reported(5, 5));
+        faults.note(Some(&reported(5, 5)), &reported(7, 4));
+        faults.note(Some(&reported(7, 4)), &reported(7, u64::MAX));
+        assert_eq!((faults.underruns, faults.gaps), (2, PER_REPORT_MAX));
     }
 
     #[test]
-    fn pages_are_counted_apart() {
+    fn relayed_listeners_are_counted_separately() {
         let presence = Presence::default();
         let room = RoomCode::from_random(1);
         for stream in [StreamId(7), StreamId::of_page(0), StreamId::of_page(7)] {
