@@ -68,7 +68,8 @@ impl Connection {
     pub async fn accept_tls(mut self, tls: &Acceptor) -> io::Result<Self> {
         let stream = mem::replace(&mut self.stream, Box::new(empty()));
         let accepted = tls.accept(stream).await?;
-        (self.stream, self.node) = (accepted.stream, accepted.node);
+        self.stream = accepted.stream;
+        self.node = accepted.node;
         Ok(self)
     }
 

@@ -56,13 +56,16 @@ impl Net for MemoryNet {
 }
 
 #[derive(Debug)]
-struct Incoming(Mutex<mpsc::UnboundedReceiver<DuplexStream>>, [u8; 4]);
+struct Incoming {
+    streams: Mutex<mpsc::UnboundedReceiver<DuplexStream>>,
+    from: [u8; 4],
+}
 
 impl Listener for Incoming {
     fn accept(&self) -> BoxFuture<'_, io::Result<Accepted>> {
         async move {
-            match self.0.lock().await.recv().await {
-                Some(stream) => Ok((Box::new(stream) as Stream, (self.1, 1).into())),
+            match self.streams.lock().await.recv().await {
+                Some(stream) => Ok((Box::new(stream) as Stream, (self.from, 1).into())),
                 None => std::future::pending().await,
             }
         }
@@ -98,7 +101,7 @@ impl TestServer {
         let (dial, incoming) = mpsc::unbounded_channel();
         let (stop, stopped) = watch::channel(false);
         tokio::spawn(serve(
-            Box::new(Incoming(Mutex::new(incoming), from)),
+            Box::new(Incoming { streams: Mutex::new(incoming), from }),
             router,
             Arc::default(),
             Rules::default(),

@@ -287,7 +287,8 @@ impl RoomFeed {
     /// Drops the history, so that a watcher behind `revision` gets a snapshot.
     fn start_over(&mut self, revision: u64) {
         self.history.clear();
-        (self.base, self.head) = (revision, revision);
+        self.base = revision;
+        self.head = revision;
         self.waiters.wake();
     }
 

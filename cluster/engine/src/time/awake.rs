@@ -26,20 +26,22 @@ impl Awake {
 
     /// Takes a sample now.
     pub fn look(machine: &dyn Clock) -> Self {
-        let mut tightest = (i64::MAX, Self { raw_ns: 0, ahead_ns: 0 });
+        let mut quickest = Self { raw_ns: 0, ahead_ns: 0 };
+        let mut quickest_ns = i64::MAX;
         for _ in 0..Self::TRIES {
             let before_ns = machine.raw_ns();
             let ahead_ns = machine.boottime_ns() - machine.mono_ns();
             let took_ns = machine.raw_ns() - before_ns;
-            if took_ns < tightest.0 {
+            if took_ns < quickest_ns {
                 let raw_ns = before_ns + took_ns / 2;
-                tightest = (took_ns, Self { raw_ns, ahead_ns });
+                quickest = Self { raw_ns, ahead_ns };
+                quickest_ns = took_ns;
             }
             if took_ns <= Self::TIGHT_NS {
                 break;
             }
         }
-        tightest.1
+        quickest
     }
 
     /// Converts this sample to the form of older releases, relative to the raw clock, for comparison with one that they saved.

@@ -235,8 +235,10 @@ impl NodeClock {
             state.note_succession(succession);
             // A suspend in the meantime has cancelled the opening.
             if state.role == Role::Opening {
-                (state.epoch, state.last_epoch) = (succession.epoch, succession.epoch);
-                (state.term, state.reference) = (succession.term, *succession);
+                state.epoch = succession.epoch;
+                state.last_epoch = succession.epoch;
+                state.term = succession.term;
+                state.reference = *succession;
                 state.role = Role::Leading(succession.term);
             }
         });

@@ -109,7 +109,9 @@ impl Changes {
         }
         // Consecutive terms without a leader count as one period.
         let is_still_leaderless = self.leader.is_none() && status.leader.is_none();
-        (self.leader, self.term, self.since) = (status.leader, status.term, now);
+        self.leader = status.leader;
+        self.term = status.term;
+        self.since = now;
         self.leaders += u32::from(status.leader.is_some());
         if !is_still_leaderless {
             self.last_warned = None;

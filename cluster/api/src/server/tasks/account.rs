@@ -41,13 +41,12 @@ pub(super) struct Reservation {
 
 impl Account {
     pub fn new(shares: Arc<Shares>, own: Vec<Arc<Share>>, visit: Arc<Visit>) -> Arc<Self> {
-        let (undelayed_steps, has_probed) = Default::default();
         Arc::new(Self {
             shares,
             visit,
             own: ArcSwap::from_pointee(own),
-            undelayed_steps,
-            has_probed,
+            undelayed_steps: AtomicU32::new(0),
+            has_probed: AtomicBool::new(false),
         })
     }
 

@@ -124,7 +124,8 @@ impl Share {
 
     /// Whether the bucket is full, so that a new share would be equivalent.
     fn is_unused(&self, now: Instant) -> bool {
-        self.usage().bucket.wait(self.holder.allowance().0, now).is_zero()
+        let (burst_us, _) = self.holder.allowance();
+        self.usage().bucket.wait(burst_us, now).is_zero()
     }
 }
 

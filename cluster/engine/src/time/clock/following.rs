@@ -100,9 +100,11 @@ impl NodeClock {
                 // The map converges from here on, but the bound includes the whole current offset.
                 state.doubt = learned.plus(Doubt::new(off_ns.abs(), apart_ppb));
             }
-            (state.epoch, state.last_epoch) = (epoch, epoch);
+            state.epoch = epoch;
+            state.last_epoch = epoch;
             state.measured_raw_ns = raw_ns;
-            (state.term, state.reference) = (term, state.latest);
+            state.term = term;
+            state.reference = state.latest;
             Some(off_ns)
         })
     }

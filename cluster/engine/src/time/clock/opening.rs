@@ -63,7 +63,8 @@ impl NodeClock {
                 state.map = SlewedMap::settled(self.wall_clock_map(raw_ns));
             }
             state.note_succession(succession);
-            (state.role, state.has_run_on) = (Role::Opening, false);
+            state.role = Role::Opening;
+            state.has_run_on = false;
             let start = match state.continues(succession, last_stamp, raw_ns) {
                 Some(doubt) => Start::Continued(doubt),
                 // A leader that was suspended reopens the same term. All nodes identify its time by term and epoch, so it must

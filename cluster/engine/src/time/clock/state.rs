@@ -109,9 +109,12 @@ impl State {
     pub fn adopt(&mut self, reading: &Reading, drift: f64) {
         let Reading { raw_ns, shared, epoch, doubt, reference, .. } = *reading;
         self.set(SharedMap { raw_ns, shared, drift });
-        (self.epoch, self.last_epoch) = (epoch, epoch);
-        (self.doubt, self.measured_raw_ns) = (doubt, raw_ns);
-        (self.term, self.reference) = (reference.term, reference);
+        self.epoch = epoch;
+        self.last_epoch = epoch;
+        self.doubt = doubt;
+        self.measured_raw_ns = raw_ns;
+        self.term = reference.term;
+        self.reference = reference;
     }
 
     /// Steps to a map that need not be continuous with the old one. Anything that measured the old map must start over.

@@ -42,13 +42,16 @@ impl Guests {
 }
 
 /// Keeps a guest connected until it is dropped.
-pub struct Connected(Arc<Presence>, PersonId);
+pub struct Connected {
+    presence: Arc<Presence>,
+    guest: PersonId,
+}
 
 impl Drop for Connected {
     fn drop(&mut self) {
-        let local = &mut self.0.lock().guests.local;
-        if let Some(streams @ 2..) = local.remove(&self.1) {
-            local.insert(self.1, streams - 1);
+        let local = &mut self.presence.lock().guests.local;
+        if let Some(streams @ 2..) = local.remove(&self.guest) {
+            local.insert(self.guest, streams - 1);
         }
     }
 }
@@ -56,7 +59,7 @@ impl Drop for Connected {
 impl Presence {
     pub fn connect(self: &Arc<Self>, guest: PersonId) -> Connected {
         *self.lock().guests.local.entry(guest).or_default() += 1;
-        Connected(self.clone(), guest)
+        Connected { presence: self.clone(), guest }
     }
 
     pub fn local_guests(&self) -> Vec<PersonId> {

@@ -108,7 +108,8 @@ impl Outbox {
             let session = self.session;
             let sequence = self.next_sequence;
             self.pending.push_back(EdgePresence { node, session, sequence, ..Default::default() });
-            (self.next_sequence, self.bytes) = (sequence + 1, 0);
+            self.next_sequence = sequence + 1;
+            self.bytes = 0;
         }
         self.bytes += bytes;
         self.pending.back_mut().expect("there is a pending report")
