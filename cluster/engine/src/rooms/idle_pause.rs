@@ -35,7 +35,7 @@ impl Job for PauseIdleRooms {
     }
 
     async fn run(&mut self, leader: &Leader) {
-        for room in self.presence.unheard_for(self.unheard, Instant::now()) {
+        for room in self.presence.rooms_idle_for(self.unheard, Instant::now()) {
             pause(&leader.group, &self.presence, &room).await;
         }
     }
@@ -45,7 +45,7 @@ async fn pause(group: &Group, presence: &Presence, room: &RoomCode) {
     let playing = group.read(|shard| {
         shard.room(room).filter(|room| room.is_playing()).map(|room| room.revision().0)
     });
-    let Some(revision) = playing else { return presence.forget(room) };
+    let Some(revision) = playing else { return presence.clear_idle(room) };
     // If the room or the leader changes in the meantime, the next round decides again.
     let op = Op::PauseUnheard(PauseUnheard { room: room.as_str().to_owned(), revision });
     let proposed = group.propose(op, PAUSE_TIMEOUT).await;

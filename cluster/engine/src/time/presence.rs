@@ -176,8 +176,8 @@ impl Presence {
         }
     }
 
-    /// Returns the rooms that have had no listeners for `long`. They stay listed until [`Self::forget`].
-    pub fn unheard_for(&self, long: Duration, now: Instant) -> Vec<RoomCode> {
+    /// Returns the rooms that have had no listeners for `long`. They stay listed until [`Self::clear_idle`].
+    pub fn rooms_idle_for(&self, long: Duration, now: Instant) -> Vec<RoomCode> {
         let inner = self.lock();
         let idle_since = inner.idle_since.iter();
         idle_since
@@ -187,7 +187,7 @@ impl Presence {
     }
 
     /// Stops tracking the idle time of a room that was paused or needs no pause.
-    pub fn forget(&self, room: &RoomCode) {
+    pub fn clear_idle(&self, room: &RoomCode) {
         self.lock().idle_since.remove(room);
     }
 

@@ -23,12 +23,12 @@ fn the_idle_time_starts_when_the_last_listener_leaves() {
     presence.report(StreamId(2), &room, &report("bob"), with_sound(7), start);
     presence.end(StreamId(1), start);
     assert_eq!(presence.listeners(&room).len(), 1);
-    assert!(presence.unheard_for(Duration::ZERO, start).is_empty());
+    assert!(presence.rooms_idle_for(Duration::ZERO, start).is_empty());
     presence.end(StreamId(2), start);
-    assert!(presence.unheard_for(MINUTE, start + MINUTE / 2).is_empty());
-    assert_eq!(presence.unheard_for(MINUTE, start + MINUTE), std::slice::from_ref(&room));
+    assert!(presence.rooms_idle_for(MINUTE, start + MINUTE / 2).is_empty());
+    assert_eq!(presence.rooms_idle_for(MINUTE, start + MINUTE), std::slice::from_ref(&room));
     presence.report(StreamId(3), &room, &report("eve"), with_sound(5), start + MINUTE);
-    assert!(presence.unheard_for(MINUTE, start + MINUTE).is_empty());
+    assert!(presence.rooms_idle_for(MINUTE, start + MINUTE).is_empty());
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn a_new_leader_gives_listeners_the_full_idle_time() {
     let start = Instant::now();
     presence.report(StreamId(1), &code(1), &report("ann"), with_sound(5), start);
     presence.begin_leading(vec![code(1), code(2)], start);
-    assert_eq!(presence.unheard_for(MINUTE, start + MINUTE), [code(2)]);
+    assert_eq!(presence.rooms_idle_for(MINUTE, start + MINUTE), [code(2)]);
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn the_rooms_and_guests_of_an_edge_last_as_long_as_it_reports() {
     }
     let dead = start + MINUTE + SILENCE_TIMEOUT;
     leader.drop_silent(dead);
-    assert_eq!(leader.unheard_for(Duration::ZERO, dead), [code(1)]);
+    assert_eq!(leader.rooms_idle_for(Duration::ZERO, dead), [code(1)]);
     assert!(!leader.is_idle(guest, dead), "the guest may be moving to another node");
     leader.drop_silent(dead + MINUTE);
     assert!(leader.is_idle(guest, dead + MINUTE));
