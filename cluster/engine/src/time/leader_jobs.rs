@@ -20,7 +20,8 @@ const FOLLOWER_INTERVAL_MIN: Duration = Duration::from_secs(1);
 pub enum Needs {
     /// A majority has confirmed it recently.
     Lease,
-    /// It has committed its clock epoch, so its time is the shared time and listeners report to it. Rooms have resumed from any outage.
+    /// It has committed its clock epoch, so its time is the shared time and listeners report to it. Rooms have resumed from any
+    /// outage.
     Clock,
     LeaseAndClock,
 }

@@ -1,7 +1,7 @@
 //! Saves the node's map, and checks whether the machine was suspended.
 //!
-//! While a room plays, the map is saved each second, so that the music resumes within a second of where it stopped. Otherwise it is saved
-//! only with the log, which is once an hour on an idle node, so that the disk can sleep.
+//! While a room plays, the map is saved each second, so that the music resumes within a second of where it stopped. Otherwise
+//! it is saved only with the log, which is once an hour on an idle node, so that the disk can sleep.
 
 use std::sync::Arc;
 use std::time::Duration;

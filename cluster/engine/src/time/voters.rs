@@ -23,7 +23,8 @@ const READ_TIMEOUT: Duration = Duration::from_millis(300);
 const RETRY_EVERY: Duration = Duration::from_millis(20);
 /// The number of readings per voter. The first one opens the connection, and the quickest one is used.
 const READINGS: usize = 3;
-/// Error bounds near or above the limit for continuing a clock, which a quicker exchange on a busy machine may bring below it, ns.
+/// Error bounds near or above the limit for continuing a clock, which a quicker exchange on a busy machine may bring below it,
+/// ns.
 const IMPROVABLE_BOUND_NS: Range<i64> = CONTINUED_BOUND_NS_MAX * 4 / 5..CONTINUED_BOUND_NS_MAX * 4;
 /// The timeout for those further exchanges. They delay commands, but a new epoch would interrupt the music.
 const IMPROVE_TIMEOUT: Duration = Duration::from_secs(1);

@@ -1,7 +1,7 @@
 //! When this node last knew that the cluster had a leader.
 //!
-//! A leader can outlast an outage, as when it is stopped by a signal or has lost its followers. It then has to open its leadership
-//! again, so the clock itself stops leading when nothing has confirmed it for too long.
+//! A leader can outlast an outage, as when it is stopped by a signal or has lost its followers. It then has to open its
+//! leadership again, so the clock itself stops leading when nothing has confirmed it for too long.
 
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
