@@ -126,7 +126,7 @@ impl Forwarder {
                         Leader::Here => self.propose_here(op, deadline).await,
                         Leader::There(endpoint) => {
                             let sender = self.group.read(|shard| Sender::of(&op, shard));
-                            self.queues.propose(endpoint, (sender, op), deadline).await
+                            self.queues.propose(endpoint, sender, op, deadline).await
                         }
                     }
                 }

@@ -112,8 +112,8 @@ impl Lines {
         let mut open = lock(&self.open);
         open.sweep();
         let shared = open.shared.get(&prefix).and_then(Weak::upgrade).unwrap_or_else(|| {
-            let [pieces, sources] =
-                [PIECES_BYTES, SOURCES_BYTES].map(|bytes| bytes / ADDRESS_SHARE_DIVISOR);
+            let pieces = PIECES_BYTES / ADDRESS_SHARE_DIVISOR;
+            let sources = SOURCES_BYTES / ADDRESS_SHARE_DIVISOR;
             Arc::new(Budget::new(pieces, sources))
         });
         open.shared.insert(prefix, Arc::downgrade(&shared));

@@ -56,7 +56,8 @@ impl ForwardQueues {
     pub async fn propose(
         &self,
         endpoint: LeaderEndpoint,
-        (sender, op): (Sender, Op),
+        sender: Sender,
+        op: Op,
         deadline: Instant,
     ) -> Result<Outcome, ApiError> {
         let (answer, answered) = oneshot::channel();

@@ -6,6 +6,13 @@ fn client(origin: u8, session: u8) -> Sender {
     Sender::Client(Origin([origin; 8]), SessionId([session; 16]))
 }
 
+/// A queued item that remembers who pushed it, and as which number.
+struct Pushed {
+    origin: u8,
+    session: u8,
+    number: usize,
+}
+
 fn take<T>(queue: &mut FairQueue<T>, most: usize, now: Instant) -> Vec<T> {
     let mut count = 0;
     let fits = |_: &T| {
@@ -95,28 +102,23 @@ proptest! {
     ) {
         let mut queue = FairQueue::new(quota);
         let mut now = Instant::now();
-        for (number, (origin, session)) in pushes.iter().enumerate() {
-            queue.push(client(*origin, *session), (*origin, *session, number), now);
+        for (number, &(origin, session)) in pushes.iter().enumerate() {
+            queue.push(client(origin, session), Pushed { origin, session, number }, now);
         }
-        let mut taken = Vec::new();
+        let pushed_by = |origin: u8| pushes.iter().filter(|(from, _)| *from == origin).count();
+        let count = |items: &[Pushed], origin: u8| items.iter().filter(|it| it.origin == origin).count();
+        let mut taken: Vec<Pushed> = Vec::new();
         for most in batches.into_iter().cycle() {
-            let waiting: Vec<u8> = (0..4)
-                .filter(|origin| {
-                    let is_of = |one: &&(u8, u8, usize)| one.0 == *origin;
-                    pushes.iter().filter(|one| one.0 == *origin).count() > taken.iter().filter(is_of).count()
-                })
-                .collect();
+            let waiting: Vec<u8> = (0..4).filter(|&origin| pushed_by(origin) > count(&taken, origin)).collect();
             let batch = take(&mut queue, most, now);
             now += QUOTA_WINDOW;
             if batch.is_empty() {
                 break;
             }
-            let count = |origin| batch.iter().filter(|one| one.0 == origin).count();
-            if let Some(most) = waiting.iter().map(|&origin| count(origin)).max() {
+            if let Some(most) = waiting.iter().map(|&origin| count(&batch, origin)).max() {
                 for &origin in &waiting {
-                    let left = pushes.iter().filter(|one| one.0 == origin).count()
-                        - taken.iter().filter(|one: &&(u8, u8, usize)| one.0 == origin).count();
-                    prop_assert!(count(origin) + 1 >= most.min(left), "{origin} was passed over");
+                    let left = pushed_by(origin) - count(&taken, origin);
+                    prop_assert!(count(&batch, origin) + 1 >= most.min(left), "{origin} was passed over");
                 }
             }
             taken.extend(batch);
@@ -124,9 +126,9 @@ proptest! {
         prop_assert_eq!(queue.wait(now), None);
         prop_assert_eq!(taken.len(), pushes.len());
         for sender in pushes {
-            let of: Vec<usize> =
-                taken.iter().filter(|one| (one.0, one.1) == sender).map(|one| one.2).collect();
-            prop_assert!(of.is_sorted(), "a session's commands keep their order");
+            let numbers: Vec<usize> =
+                taken.iter().filter(|it| (it.origin, it.session) == sender).map(|it| it.number).collect();
+            prop_assert!(numbers.is_sorted(), "a session's commands keep their order");
         }
     }
 }

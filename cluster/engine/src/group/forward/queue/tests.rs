@@ -95,7 +95,7 @@ async fn an_origin_does_not_wait_for_the_proposals_of_another() {
         let sender = Sender::Client(Origin([from; 8]), session);
         let endpoint = LeaderEndpoint { address: "leader".to_owned(), channel: channel.clone() };
         let deadline = Instant::now() + Duration::from_secs(30);
-        queues.propose(endpoint, (sender, Op::Command(command)), deadline)
+        queues.propose(endpoint, sender, Op::Command(command), deadline)
     };
     let greedy = join_all((0..10).map(|_| propose(GREEDY)));
     tokio::select! {
