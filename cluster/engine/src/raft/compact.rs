@@ -28,7 +28,8 @@ pub fn compact(world: &World, folder: &Path, place: u64) -> Result<Option<u64>, 
 fn rewrite(world: &World, folder: &Path, opened: Opened) -> io::Result<Option<u64>> {
     let Opened { db, journal, memory, .. } = opened;
     journal.erase_earlier_generations()?;
-    let (sled, other) = (folder.join(SLED), folder.join("sled.compacting"));
+    let sled = folder.join(SLED);
+    let other = folder.join("sled.compacting");
     if other.exists() {
         std::fs::remove_dir_all(&other)?;
     }

@@ -73,7 +73,8 @@ impl StoreFault {
                     %error,
                     "the log has stalled: this node acknowledges nothing until its disk works again, and serves what it can read"
                 );
-                (health.stall, health.stalls) = (Some(error.to_string()), health.stalls + 1);
+                health.stall = Some(error.to_string());
+                health.stalls += 1;
             }
             is_new
         });

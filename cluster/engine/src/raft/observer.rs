@@ -36,8 +36,7 @@ pub struct AppliedEntry<'a> {
 impl<'a> AppliedEntry<'a> {
     /// Creates an entry without effects.
     pub fn new(term: u64, index: u64, payload: Payload<'a>) -> Self {
-        let (events, songs, evicted) = Default::default();
-        Self { term, index, payload, events, songs, evicted }
+        Self { term, index, payload, events: Vec::new(), songs: Vec::new(), evicted: Vec::new() }
     }
 }
 

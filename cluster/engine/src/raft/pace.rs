@@ -55,7 +55,8 @@ impl Pace {
     /// Sets the timings that are stretched.
     pub fn configure(&self, election_min: Duration, lease: Duration) {
         let mut state = self.lock();
-        (state.election_min, state.lease) = (election_min, lease);
+        state.election_min = election_min;
+        state.lease = lease;
     }
 
     /// Returns the stretch factor, which is 1 on a LAN.

@@ -52,7 +52,8 @@ impl Pending {
                 // Entries to remove may still be in this batch.
                 std::mem::take(self).apply(db)?;
                 for entry in db.range(layout::entry_keys(*from..=u64::MAX)) {
-                    self.remove(entry?.0);
+                    let (key, _) = entry?;
+                    self.remove(key);
                 }
             }
             Step::Purge(upto) => self.set(layout::PURGED.to_vec(), encode(upto)?),

@@ -30,7 +30,7 @@ pub(super) fn paced<F: Future>(pace: Arc<Pace>, future: F) -> impl Future<Output
 }
 
 fn factor() -> u32 {
-    PACE.try_with(|current| current.1).unwrap_or(1)
+    PACE.try_with(|(_, factor)| *factor).unwrap_or(1)
 }
 
 /// A real instant, whose distance to others is measured at the current task's pace.
@@ -101,7 +101,7 @@ impl AsyncRuntime for PacedRuntime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        let pace = PACE.try_with(|current| current.0.clone()).unwrap_or_default();
+        let pace = PACE.try_with(|(pace, _)| pace.clone()).unwrap_or_default();
         tokio::spawn(paced(pace, future))
     }
 
@@ -119,7 +119,8 @@ impl AsyncRuntime for PacedRuntime {
         duration: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        let longest = PACE.try_with(|current| duration.saturating_mul(current.1).max(CALL_TIMEOUT));
+        let longest =
+            PACE.try_with(|(_, factor)| duration.saturating_mul(*factor).max(CALL_TIMEOUT));
         tokio::time::timeout(longest.unwrap_or(duration), future)
     }
 

@@ -207,7 +207,8 @@ impl Writer {
             Ok(reopened) => {
                 // sled has all of the journal now.
                 (self.journal, self.promise) = reopened;
-                (self.checkpoint, self.backlog) = (None, Backlog::default());
+                self.checkpoint = None;
+                self.backlog = Backlog::default();
                 files.fault.resume();
             }
             Err(error) => files.fault.fail(error.to_string()),

@@ -65,7 +65,8 @@ impl EdgeLag {
     /// Notes that the edge has stored the log up to `stored`, and returns whether it is too far behind.
     fn is_exceeded(&mut self, stored: u64, now: Instant) -> bool {
         if stored >= self.goal {
-            (self.goal, self.deadline) = (self.committed.load(Ordering::Relaxed), now + LAG_MAX);
+            self.goal = self.committed.load(Ordering::Relaxed);
+            self.deadline = now + LAG_MAX;
         }
         now >= self.deadline
     }
