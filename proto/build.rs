@@ -1,27 +1,8 @@
 //! Compiles the `.proto` files with protox, so that nobody needs protoc.
 
-/// The files whose messages are also those of the web API, in JSON.
-const JSON_FILES: &[&str] = &[
-    "app_passwords.proto",
-    "bridges.proto",
-    "browse.proto",
-    "catalog.proto",
-    "export.proto",
-    "library.proto",
-    "lyrics.proto",
-    "offline.proto",
-    "order.proto",
-    "party.proto",
-    "playlists.proto",
-    "plays.proto",
-    "podcasts.proto",
-    "radio.proto",
-    "ratings.proto",
-    "regions.proto",
-    "social.proto",
-    "sources.proto",
-    "speakers.proto",
-];
+use protox::Compiler;
+use protox::prost_reflect::FileDescriptor;
+
 const JSON: &str = "#[derive(serde::Serialize, serde::Deserialize)] #[serde(default)]";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -30,13 +11,13 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .map(|entry| entry.map(|entry| entry.path()))
         .collect::<Result<_, _>>()?;
     files.sort();
-    let descriptors = protox::compile(&files, ["wire"])?;
+    let mut compiler = Compiler::new(["wire"])?;
+    compiler.include_source_info(true).include_imports(true).open_files(files)?;
     let rpc = std::env::var_os("CARGO_FEATURE_RPC").is_some();
     let mut builder = tonic_prost_build::configure();
-    for file in descriptors.file.iter().filter(|file| JSON_FILES.contains(&file.name())) {
-        for message in &file.message_type {
-            builder =
-                builder.message_attribute(format!(".{}.{}", file.package(), message.name()), JSON);
+    for file in compiler.descriptor_pool().files().filter(has_json_call) {
+        for message in file.messages() {
+            builder = builder.message_attribute(format!(".{}", message.full_name()), JSON);
         }
     }
     builder
@@ -59,6 +40,18 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".jam.log.v1.ListPlan.arrangement")
         .boxed(".jam.v1.QueueRequest.arrangement")
         .boxed(".jam.v1.RoomSnapshot.rules")
-        .compile_fds(descriptors)?;
+        .compile_fds(compiler.file_descriptor_set())?;
     Ok(())
+}
+
+/// Whether a file declares a call with `json: true`. Its messages are then also those of the web API.
+fn has_json_call(file: &FileDescriptor) -> bool {
+    let Some(call) = file.parent_pool().get_extension_by_name("jam.call") else { return false };
+    let mut methods = file.services().flat_map(|service| Vec::from_iter(service.methods()));
+    methods.any(|method| {
+        let options = method.options();
+        let declaration = options.get_extension(&call);
+        declaration.as_message().and_then(|it| it.get_field_by_name("json")?.as_bool())
+            == Some(true)
+    })
 }

@@ -8,11 +8,11 @@ mod applied;
 mod apps;
 mod bridges;
 mod enroll;
+mod features;
 mod folder;
 #[doc(hidden)]
 pub mod fuzz;
 mod joined;
-mod library;
 mod listening;
 mod managed;
 pub mod observer;

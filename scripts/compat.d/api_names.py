@@ -13,14 +13,13 @@ ARM_VALUE = r'=> "([\w-]+)"'
 def record(proto: str, node: str, client: str) -> set[str]:
     """Each argument is the Rust source of one part."""
     kinds = {
-        "route POST": json_routes(node),
         "page": within(node, r"const APP_SECTIONS:[^=]*=[^;]*", r'"([\w-]+)"'),
         "route /rest": subsonic_methods(node),
         "protobuf jam.v1.Rejection.code": within(proto, r"\nerror_codes! \{" + BODY, r'= "(\w+)",'),
         "refusal": within(proto, method("Refusal", "code"), ARM_VALUE),
         "protobuf jam.v1.Setting.name": room_settings(proto, client),
     }
-    return {f"{kind} {name}" for kind, names in kinds.items() for name in names}
+    return {f"{kind} {name}" for kind, names in kinds.items() for name in names} | http_routes(node)
 
 
 def within(text: str, table: str, name: str) -> set[str]:
@@ -32,9 +31,18 @@ def method(owner: str, name: str) -> str:
     return rf"(?s)\nimpl {owner} \{{(?:(?!\n\}}).)*?fn {name}\((.*?)\n    \}}"
 
 
-def json_routes(node: str) -> set[str]:
-    chains = re.findall(r'JsonRoutes::new\(\s*"(\w+)"([^;]*)', node)
-    return {f"/web/api/{service}/{it}" for service, chain in chains for it in re.findall(r'\.with\(\s*"(\w+)"', chain)}
+def json_routes(wire: str) -> set[str]:
+    """The calls that a protobuf file declares with `json: true`."""
+    services = re.findall(r"(?m)^service (\w+) \{(" + BODY + ")", re.sub(r"//.*", "", wire))
+    call = r"rpc (\w+)\([^;{]*\{[^}]*\bjson: true"
+    return {f"route POST /web/api/{service}/{it}" for service, body in services for it in re.findall(call, body)}
+
+
+def http_routes(node: str) -> set[str]:
+    """The declared routes that a router serves."""
+    paths = dict(re.findall(r'(\w+) = \w+\("([^"]+)"\)', "".join(re.findall(r"\nroutes! \{" + BODY, node))))
+    served = re.findall(r"\.route\(\s*paths::(\w+),\s*(\w+)", node)
+    return {f"route {method.upper()} " + re.sub(r"\w+\}", "}", paths[name]) for name, method in served}
 
 
 def subsonic_methods(node: str) -> set[str]:

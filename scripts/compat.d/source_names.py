@@ -38,8 +38,6 @@ def record() -> set[str]:
     for function in node.split("fn "):
         for prefix in re.findall(r'"(jam_\w+)\{name\}"', function):
             entries |= {f"metric {prefix}{it}" for it in re.findall(r'\(\s*"(\w+)",', function)}
-    for path, method in re.findall(r'\.route\(\s*"([^"]+)",\s*(\w+)', node):
-        entries.add(f"route {method.upper()} " + re.sub(r"\w+\}", "}", path))
     # A variable whose name differs between systems is read through a constant, as HOME is by `jam_folder`.
     constants = re.findall(r"pub const (\w+_VARIABLES?):.*= (.*);", rust_source("proto"))
     for part in PARTS:
@@ -48,7 +46,7 @@ def record() -> set[str]:
         used = "".join(value for name, value in constants if name in named)
         entries |= {f"env {part} {it}" for it in re.findall(VARIABLE, source) + re.findall(r'"(\w+)"', used)}
     for file in Path("proto/wire").rglob("*.proto"):
-        entries.update(protobuf(file.read_text()))
+        entries.update(protobuf(file.read_text()), api_names.json_routes(file.read_text()))
     for file in Path("scripts").iterdir():
         if file.is_file() and os.access(file, os.X_OK):
             usage = "".join(re.findall(r"\A(?:#.*\n)+", file.read_text()))
@@ -60,7 +58,10 @@ def record() -> set[str]:
 def protobuf(text: str) -> Iterator[str]:
     """Each field, enum value and call, with its types and its number."""
     scope: list[str] = []
-    for statement, end in re.findall(r"([^;{}]*)([;{}])", re.sub(r"//.*", "", text)):
+    text = re.sub(r"option \(\w+\) = \{[^}]*\};", "", re.sub(r"//.*", "", text))
+    # A call whose options are gone ends like one that never had any.
+    text = re.sub(r"\)\s*\{\s*\}", ");", text)
+    for statement, end in re.findall(r"([^;{}]*)([;{}])", text):
         words = re.findall(r"[\w.-]+", statement.split("[")[0])
         if end == "}":
             scope.pop()

@@ -4,14 +4,14 @@ import unittest
 from pathlib import Path
 from unittest.mock import patch
 
+import api_names
 import compat
 import source_names
 
 # The part, the text that defines a name, its replacement, and the entry. Other mentions of the name stay.
 RENAMES = [
-    ("cluster", '.route("/web/qr"', '.route("/web/code"', "route POST /web/qr"),
-    ("cluster", '.with("Liked"', '.with("Loved"', "route POST /web/api/Playlists/Liked"),
-    ("cluster", 'JsonRoutes::new("Lyrics"', 'JsonRoutes::new("Words"', "route POST /web/api/Lyrics/Get"),
+    ("cluster", 'read("/web/qr")', 'read("/web/code")', "route POST /web/qr"),
+    ("cluster", ".route(paths::QR,", ".route(paths::ROOMS,", "route POST /web/qr"),
     ("cluster", '    "downloads",', '    "saved",', "page downloads"),
     ("cluster", '"search3" =>', '"search4" =>', "route /rest search3"),
     ("cluster", '"getAlbumList2" =>', '"getAlbums" =>', "route /rest getAlbumList2"),
@@ -35,3 +35,10 @@ class Renames(unittest.TestCase):
             renamed = source | {part: source[part].replace(old, new)}
             with self.subTest(entry), patch("source_names.rust_source", renamed.get):
                 self.assertEqual(source_names.missing(before), [entry])
+
+    def test_a_json_route_goes_with_its_declaration(self):
+        wire = Path("proto/wire/lyrics.proto").read_text()
+        self.assertEqual(api_names.json_routes(wire), {"route POST /web/api/Lyrics/Get"})
+        self.assertEqual(api_names.json_routes(wire.replace("json: true", "json: false")), set())
+        renamed = wire.replace("service Lyrics", "service Words").replace("rpc Get", "rpc Read")
+        self.assertEqual(api_names.json_routes(renamed), {"route POST /web/api/Words/Read"})

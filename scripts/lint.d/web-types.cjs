@@ -4,7 +4,7 @@
 // numbers, and a reply has every field. So the usual generators do not fit.
 
 const { readdirSync, readFileSync } = require('node:fs');
-const { Enum, Root, Type } = require('protobufjs');
+const { Enum, Root, Service, Type } = require('protobufjs');
 
 /**
  * @typedef {object} Schema The part of JSON Schema that the page's messages use.
@@ -21,20 +21,12 @@ const { Enum, Root, Type } = require('protobufjs');
 /** @type {Record<string, string>} */
 const NOT_NUMBERS = { string: 'string', bool: 'boolean', bytes: 'number[]' };
 
-/** @param {string} folder @param {string} extension */
-const files = (folder, extension) =>
-  readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith(extension))
-    .map((name) => `${folder}/${name}`);
-
-/** `SERVICE/METHOD` of each JSON route. A service may have further methods that only gRPC reaches. */
-function routes() {
-  const chains = files('cluster/src/node', '.rs').flatMap((file) => [
-    ...readFileSync(file, 'utf8').matchAll(/JsonRoutes::new\(\s*"(\w+)"[^;]*/g),
-  ]);
-  return chains
-    .flatMap(([chain, service]) => [...chain.matchAll(/\.with\(\s*"(\w+)"/g)].map(([, name]) => `${service}/${name}`))
-    .sort();
+/** The calls that are declared with `json: true`. @param {Root} root */
+function jsonMethods(root) {
+  const { nestedArray } = /** @type {import('protobufjs').Namespace} */ (root.lookup('.jam.v1'));
+  return nestedArray
+    .flatMap((nested) => (nested instanceof Service ? nested.methodsArray : []))
+    .filter((method) => method.getOption('(call).json'));
 }
 
 /** @param {import('protobufjs').Field} field */
@@ -49,15 +41,18 @@ function fieldType(field) {
 }
 
 function services() {
-  const root = new Root().loadSync(files('proto/wire', '.proto'), { keepCase: true, alternateCommentMode: true });
+  const root = new Root();
+  // The library ships the descriptor.proto that calls.proto imports, but does not look for it.
+  root.resolvePath = (_, name) =>
+    name.startsWith('google/') ? require.resolve(`protobufjs/${name}`) : `proto/wire/${name}`;
+  root.loadSync(readdirSync('proto/wire'), { keepCase: true, alternateCommentMode: true });
   root.resolveAll();
   /** @type {Set<Type>} */
   const messages = new Set();
-  const methods = routes().map((route) => {
-    const [service, name] = route.split('/');
-    const method = root.lookupService(`.jam.v1.${service}`).methods[name];
-    const [request, reply] = [method?.resolvedRequestType, method?.resolvedResponseType];
-    if (!request || !reply) throw new Error(`the node routes ${route}, which is not in proto/wire`);
+  const methods = jsonMethods(root).map((method) => {
+    const route = `${method.parent?.name}/${method.name}`;
+    const { resolvedRequestType: request, resolvedResponseType: reply } = method;
+    if (!request || !reply) throw new Error(`the messages of ${route} are not in proto/wire`);
     messages.add(request).add(reply);
     return `  '${route}': { request: Input<${request.name}>; reply: ${reply.name} };`;
   });
@@ -68,7 +63,7 @@ function services() {
     const fields = fieldsArray.map((field) => ` ${field.name}: ${fieldType(field)};`);
     declarations.push(`export type ${name} = {${fields.join('')} };`);
   }
-  return ['export type Methods = {', ...methods, '};', '', ...declarations.sort()].join('\n');
+  return ['export type Methods = {', ...methods.sort(), '};', '', ...declarations.sort()].join('\n');
 }
 
 /** @param {Schema} schema @param {Record<string, Schema>} definitions @returns {string} */

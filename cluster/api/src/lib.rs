@@ -11,11 +11,13 @@
 //! | --- | --- |
 //! | `subsonic` | The OpenSubsonic API at `/rest` |
 //! | `services` | gRPC services, HTTP routes and admission |
+//! | `calls` | The declaration of each call, and the routers that take only declared calls |
 //! | `config` | Flags, certificates and allowed origins |
 //! | `server` | Accepts connections and limits what each may use |
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
+pub mod calls;
 pub mod config;
 pub mod server;
 pub mod services;

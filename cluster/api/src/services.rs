@@ -4,7 +4,6 @@ pub mod access_log;
 pub mod accounts;
 pub mod admission;
 pub mod app_passwords;
-pub mod app_paths;
 mod at_leader;
 pub mod auth;
 mod backup;

@@ -16,3 +16,7 @@
 
 pub mod library;
 pub mod listening;
+
+/// Marks a request that came as JSON, in its extensions.
+#[derive(Clone, Copy, Debug)]
+pub struct JsonCall;

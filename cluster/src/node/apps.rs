@@ -2,17 +2,14 @@
 
 use std::sync::Arc;
 
-use axum::Router;
+use jam_api::calls::routes::Routes;
 use jam_api::services::app_passwords::AppPasswords;
 use jam_api::services::relay::RelayService;
 use jam_features::library::changes::Changes;
 use jam_features::library::sources::Sources;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::app_keys_server::AppKeysServer;
-use jam_proto::wire::v1::app_passwords_server::{AppPasswords as _, AppPasswordsServer};
-use jam_web::json::JsonRoutes;
 use tokio::task::JoinSet;
-use tonic::service::RoutesBuilder;
 
 use super::Parts;
 
@@ -21,23 +18,20 @@ impl Parts {
         &self,
         changes: &Changes,
         sources: &Arc<Sources>,
-        (grpc, http): (&mut RoutesBuilder, &mut Vec<Router>),
+        routes: &mut Routes,
         tasks: &mut JoinSet<()>,
     ) -> (Arc<AppPasswords>, Arc<RelayService>) {
         let passwords = AppPasswords::new(changes);
         tasks.spawn(passwords.keys.clone().follow());
-        grpc.add_service(AppKeysServer::from_arc(passwords.keys.clone()));
-        let server = AppPasswordsServer::from_arc(passwords.clone());
-        grpc.add_service(server.max_decoding_message_size(REQUEST_BYTES_MAX));
-        let json = JsonRoutes::new("AppPasswords", &passwords)
-            .with("Manage", |service, request| service.manage(request));
+        routes.grpc.add_service(AppKeysServer::from_arc(passwords.keys.clone()));
+        routes.add_app_passwords(&passwords, REQUEST_BYTES_MAX);
         tasks.spawn(sources.clone().close_idle_sounds());
         let relay = Arc::new(RelayService {
             changes: changes.clone(),
             sources: sources.clone(),
             lines: self.lines.clone(),
         });
-        http.extend([json.router, relay.clone().route()]);
+        routes.add_http(relay.clone().route());
         (passwords, relay)
     }
 }

@@ -58,14 +58,14 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
     let outdated =
         Router::new().fallback(async |request: Request| refuse(&request, edge::refusal()));
     let (main, intake) = (served.main.clone(), served.intake.subscribe());
-    admission.knowing(served.people.clone()).guard(move |request| {
+    admission.knowing(served.people.clone()).guard(move |request, call| {
         let is_client = || request.extensions().get() != Some(&Who::Node);
-        let is_outdated =
-            |path: &str| main.get().is_some_and(|it| edge::refuses(&it.pages.group, path));
+        let is_outdated = || main.get().is_some_and(|it| it.pages.group.is_outdated());
+        let is_drained = || *intake.borrow() == Intake::Drained;
         let router = match request.uri().path() {
             path if path.starts_with(RAFT_PATHS) => &raft,
-            path if is_outdated(path) && is_client() => &outdated,
-            path if intake.borrow().refuses(path) && is_client() => &drained,
+            _ if !call.is_diagnostic && is_outdated() && is_client() => &outdated,
+            _ if call.is_refused_when_drained && is_drained() && is_client() => &drained,
             _ => match main.get() {
                 Some(main) if is_segment_fetch(&request) => {
                     return segment(State(main.pages.clone()), request)

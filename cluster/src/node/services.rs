@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use axum::middleware::map_response;
+use jam_api::calls::routes::Routes;
 use jam_api::services::accounts::AccountsService;
 use jam_api::services::auth::{self, AuthService};
 use jam_api::services::clocks::ClocksService;
@@ -13,7 +14,7 @@ use jam_api::services::device_login;
 use jam_api::services::enrollment::{self, EnrollmentService, Setup};
 use jam_api::services::failover::FailoverService;
 use jam_api::services::forward::ForwardService;
-use jam_api::services::http::{Pages, router, unknown_path};
+use jam_api::services::http::{self, Pages, unknown_path};
 use jam_api::services::large::AnswerEncoder;
 use jam_api::services::report::Reporter;
 use jam_api::services::rooms::RoomsService;
@@ -107,13 +108,17 @@ impl Parts {
         );
         let machines = MachinesServer::new(machines);
         let time = TimeServer::new(time).max_decoding_message_size(limit);
-        let library = self.open_library(joined, rooms.clone(), tasks)?;
+        let mut routes = Routes::default();
+        self.open_features(joined, rooms.clone(), &mut routes, tasks);
         let listeners = ListenersServer::new(rooms.clone()).max_decoding_message_size(limit);
         let rooms = RoomsServer::new(rooms).max_decoding_message_size(limit);
         let pages = Arc::new(self.pages(joined, reporter, receipt.clone()));
-        let router = library
+        routes.add_http(http::routes(pages.clone()));
+        routes.add_http(web.router());
+        routes.add_http(jam_web::nodes::router(cluster.clone()));
+        routes.add_http(operator);
+        routes
             .grpc
-            .routes()
             .add_service(rooms.clone())
             .add_service(CommandsServer::new(commands).max_decoding_message_size(limit))
             .add_service(time)
@@ -138,15 +143,13 @@ impl Parts {
             .add_service(blobs::inventory_service(blobs.clone()))
             .add_service(blobs::home_service(blobs.clone()))
             .add_service(songs::service(blobs.clone(), self.lines.clone()))
-            .add_service(segments::service(segments.clone(), receipt, self.lines.clone()))
-            .into_axum_router()
+            .add_service(segments::service(segments.clone(), receipt, self.lines.clone()));
+        let (grpc, http) = routes.into_routers();
+        let router = grpc
             .layer(map_response(responses::put_in_place))
             // The most frequent call needs neither that layer nor the parameters of a path.
             .route_service("/jam.v1.Rooms/Submit", rooms)
-            .merge(router(pages.clone()))
-            .merge(library.http.into_iter().fold(web.router(), axum::Router::merge))
-            .merge(jam_web::nodes::router(cluster))
-            .merge(operator)
+            .merge(http)
             .fallback(unknown_path);
         Ok(Services { router, pages })
     }

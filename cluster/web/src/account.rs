@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::Extensions;
+use jam_api::calls::json::{call, parse, respond};
 use jam_engine::error::http_error::HttpError;
 use jam_proto::wire::v1::accounts_server::Accounts;
 use jam_proto::wire::v1::forget_request::Who;
@@ -14,7 +15,6 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::Web;
-use super::messages::{call, parse, respond};
 
 #[derive(Default, Deserialize)]
 struct Hex(#[serde(with = "hex")] Vec<u8>);

@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap};
+use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
@@ -21,7 +22,6 @@ use serde_json::json;
 
 use super::Web;
 use super::cookie::Caller;
-use super::messages::{call, parse, respond};
 use super::session::{device_name, first_token, start_login};
 
 #[derive(Deserialize)]

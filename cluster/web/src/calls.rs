@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::Extensions;
+use jam_api::calls::json::{call, parse, respond};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_people::Requester;
@@ -16,7 +17,6 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::Web;
-use super::messages::{call, parse, respond};
 
 /// Enough for any link, and a code that a phone still reads from across a table.
 const QR_BYTES_MAX: usize = 300;

@@ -4,10 +4,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use jam_api::calls::json::encode;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
-
-use super::messages::encode;
 
 /// A page that is further behind gets the whole message.
 const CHANGES_KEPT: usize = 16;

@@ -1,5 +1,6 @@
 //! A page's commands, on their way into the `Rooms` service.
 
+use jam_api::calls::json::call;
 use jam_api::services::rooms::RoomsService;
 use jam_engine::error::http_error::HttpError;
 use jam_proto::error_code::ErrorCode;
@@ -9,7 +10,7 @@ use jam_proto::wire::v1::rooms_server::Rooms;
 use jam_proto::wire::v1::{self as wire, OpenSessionRequest, SubmitRequest};
 use serde::{Deserialize, Serialize};
 
-use super::messages::{Failure, call};
+use super::messages::Failure;
 use super::socket::Visitor;
 
 /// A page repeats what is unknown, so it need not wait long.

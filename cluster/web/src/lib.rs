@@ -15,7 +15,6 @@ mod commands;
 mod cookie;
 mod feeds;
 mod files;
-pub mod json;
 mod library;
 mod links;
 mod login_methods;
@@ -37,13 +36,12 @@ mod wall;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use axum::Router;
-use axum::extract::DefaultBodyLimit;
 use axum::routing::{get, post};
+use jam_api::calls::paths;
+use jam_api::calls::routes::HttpRoutes;
 use jam_api::config::oidc::Oidc;
 use jam_api::config::origins::WebOrigins;
 use jam_api::services::accounts::AccountsService;
-use jam_api::services::app_paths::APP_SECTIONS;
 use jam_api::services::rooms::RoomsService;
 use jam_api::services::time::TimeService;
 use jam_engine::net::credential::LogLimit;
@@ -101,44 +99,37 @@ impl Web {
         })
     }
 
-    /// The admission lets strangers ask for the paths up to `/web/time` only.
-    pub fn router(self: Arc<Self>) -> Router {
-        let views = APP_SECTIONS.iter().flat_map(|section| {
-            ["", "/", "/{code}/", "/{code}/{*rest}"].map(|rest| format!("/{section}{rest}"))
-        });
-        let items =
-            APP_SECTIONS.iter().filter(|it| **it != "j").map(|it| format!("/{it}/{{code}}"));
-        views
-            .chain(items)
-            .fold(Router::new(), |router, path| router.route(&path, get(files::page)))
-            .route("/", get(files::page))
-            .route("/j/{code}", get(files::page))
-            .route("/j/{code}/screen", get(files::page))
-            .route("/web/app/{*name}", get(files::file))
-            .route("/web/session", post(session::session))
-            .route("/web/session/wait", post(approvals::wait))
-            .route("/web/session/oidc", post(oidc::log_in))
-            .route("/web/preview", post(links::preview))
-            .route("/web/room", get(room::connect))
-            .route("/web/time", get(probes::connect))
-            .route("/web/session/approval", post(approvals::approval))
-            .route("/web/session/methods", post(login_methods::methods))
-            .route("/web/logout", post(session::log_out))
-            .route("/web/accept", post(calls::accept))
-            .route("/web/invites", post(calls::invite))
-            .route("/web/qr", post(calls::qr))
-            .route("/web/rooms", post(library::rooms))
-            .route("/web/search", post(library::search))
-            .route("/web/ticket", post(song_ticket::issue))
-            .route("/web/songs", post(library::upload))
-            .route("/web/uploads/{key}/{bytes}/{offset}", post(uploads::piece))
-            .route("/web/account", post(account::account))
-            .route("/web/address", post(links::address))
-            .route("/web/wall", post(wall::link))
-            .route("/web/create", post(rooms::create))
-            .route("/web/queue", post(rooms::queue))
-            .route("/web/members", post(rooms::members))
-            .layer(DefaultBodyLimit::max(MESSAGE_BYTES_MAX))
+    pub fn router(self: Arc<Self>) -> HttpRoutes<()> {
+        HttpRoutes::default()
+            .views(&get(files::page))
+            .route(paths::HOME, get(files::page))
+            .route(paths::ROOM_LINK, get(files::page))
+            .route(paths::ROOM_SCREEN, get(files::page))
+            .route(paths::APP_FILE, get(files::file))
+            .route(paths::SESSION, post(session::session))
+            .route(paths::SESSION_WAIT, post(approvals::wait))
+            .route(paths::SESSION_OIDC, post(oidc::log_in))
+            .route(paths::PREVIEW, post(links::preview))
+            .route(paths::ROOM_SOCKET, get(room::connect))
+            .route(paths::TIME_SOCKET, get(probes::connect))
+            .route(paths::SESSION_APPROVAL, post(approvals::approval))
+            .route(paths::SESSION_METHODS, post(login_methods::methods))
+            .route(paths::LOGOUT, post(session::log_out))
+            .route(paths::ACCEPT, post(calls::accept))
+            .route(paths::INVITES, post(calls::invite))
+            .route(paths::QR, post(calls::qr))
+            .route(paths::ROOMS, post(library::rooms))
+            .route(paths::SEARCH, post(library::search))
+            .route(paths::TICKET, post(song_ticket::issue))
+            .route(paths::SONGS, post(library::upload))
+            .route(paths::UPLOAD_PIECE, post(uploads::piece))
+            .route(paths::ACCOUNT, post(account::account))
+            .route(paths::ADDRESS, post(links::address))
+            .route(paths::WALL, post(wall::link))
+            .route(paths::CREATE, post(rooms::create))
+            .route(paths::QUEUE, post(rooms::queue))
+            .route(paths::MEMBERS, post(rooms::members))
+            .body_bytes_max(MESSAGE_BYTES_MAX)
             .with_state(self)
     }
 

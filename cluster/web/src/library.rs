@@ -7,6 +7,7 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap, header};
+use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
@@ -22,7 +23,7 @@ use serde_json::{Value, json};
 use tonic::Status;
 
 use super::Web;
-use super::messages::{Person, call, parse, respond};
+use super::messages::Person;
 use super::view::EntryView;
 
 const ROOMS_LISTED_MAX: usize = 100;

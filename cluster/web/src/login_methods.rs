@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap};
+use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
@@ -18,7 +19,6 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::cookie::Caller;
-use super::messages::{call, parse, respond};
 use super::{Web, oidc};
 
 #[derive(Deserialize)]

@@ -1,10 +1,12 @@
 //! `Cluster.Status`, `Cluster.Inspect` and `Failover.Show` in JSON, for the operator's view.
 
-use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
 use http::Extensions;
+use jam_api::calls::json::{call, respond};
+use jam_api::calls::paths;
+use jam_api::calls::routes::HttpRoutes;
 use jam_api::services::cluster::ClusterService;
 use jam_engine::error::http_error::HttpError;
 use jam_proto::place;
@@ -12,13 +14,11 @@ use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::{ClusterStatusRequest, InspectRequest};
 use serde_json::{Value, json};
 
-use super::messages::{call, respond};
-
-pub fn router(cluster: ClusterService) -> Router {
-    Router::new()
-        .route("/web/api/Cluster/Status", post(status))
-        .route("/web/api/Cluster/Inspect", post(inspect))
-        .route("/web/api/Failover/Show", post(failover))
+pub fn router(cluster: ClusterService) -> HttpRoutes<()> {
+    HttpRoutes::default()
+        .route(paths::CLUSTER_STATUS, post(status))
+        .route(paths::CLUSTER_INSPECT, post(inspect))
+        .route(paths::FAILOVER_SHOW, post(failover))
         .with_state(cluster)
 }
 

@@ -9,6 +9,7 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap, header};
+use jam_api::calls::json::{call, parse, respond};
 use jam_api::config::oidc::Oidc;
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
@@ -21,7 +22,6 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::Web;
-use super::messages::{call, parse, respond};
 use super::session::{device_name, first_token, start_login};
 
 #[derive(Deserialize)]

@@ -6,13 +6,14 @@ mod backup;
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
 use http::{Extensions, HeaderMap};
+use jam_api::calls::json::{call, respond};
+use jam_api::calls::paths;
+use jam_api::calls::routes::HttpRoutes;
 use jam_api::config::BackupSchedule;
-use jam_api::services::app_paths::{BACKUP_PATH, JOIN_TOKEN_PATH};
 use jam_api::services::enrollment::{EnrollmentService, Setup};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
@@ -29,7 +30,6 @@ use tokio::sync::Semaphore;
 
 use super::Web;
 use super::cookie::Caller;
-use super::messages::{call, respond};
 
 /// The default of `jam cluster invite`.
 const JOIN_TOKEN_SECS: u32 = 15 * 60;
@@ -47,7 +47,7 @@ pub fn router(
     machines: EnrollmentService,
     music: &[MusicFolder],
     backups: Option<&BackupSchedule>,
-) -> Router {
+) -> HttpRoutes<()> {
     let folders =
         music.iter().filter(|it| it.server.is_none()).map(|it| match it.has_chosen_name {
             true => format!("{}={}", it.name, it.path.display()),
@@ -68,10 +68,10 @@ pub fn router(
         "backup_every_secs": backups.map(|it| it.every.as_secs()),
     });
     let downloads = Arc::new(Semaphore::new(backup::DOWNLOADS_MAX));
-    Router::new()
-        .route("/web/installation", post(installation))
-        .route(JOIN_TOKEN_PATH, post(join_token))
-        .route(BACKUP_PATH, post(backup::prepare).get(backup::download))
+    HttpRoutes::default()
+        .route(paths::INSTALLATION, post(installation))
+        .route(paths::JOIN_TOKEN, post(join_token))
+        .route(paths::BACKUP, post(backup::prepare).get(backup::download))
         .with_state(Arc::new(Operator { web, machines, settings, downloads }))
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::response::Response;
+use jam_api::calls::json::{call, encode, parse};
 use jam_api::services::origin;
 use jam_api::services::time::Exchange;
 use jam_engine::error::api_error::ApiError;
@@ -13,7 +14,6 @@ use jam_proto::wire::v1::{ListenerReport, TimeReply};
 use serde::{Deserialize, Serialize};
 
 use super::Web;
-use super::messages::{call, encode, parse};
 use super::socket::{Conversation, End, Socket, Visitor, accept};
 
 /// The best rendition that a page fetches: `KBPS_MAX` in `sound/plan.js`.

@@ -7,6 +7,7 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use futures_util::FutureExt;
 use futures_util::future::{Fuse, FusedFuture};
+use jam_api::calls::json::{encode, parse};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::task::bucket::Bucket;
 use jam_features::library::order::removed;
@@ -20,7 +21,6 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use super::Web;
 use super::commands::Ask;
 use super::feeds::Feed;
-use super::messages::{encode, parse};
 use super::socket::{Conversation, End, Socket, Visitor, accept};
 use super::view::You;
 

@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::Extensions;
+use jam_api::calls::json::{call, parse, respond};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_people::Requester;
@@ -21,7 +22,7 @@ use serde_json::{Value, json};
 
 use super::Web;
 use super::library::look;
-use super::messages::{Person, call, parse, respond};
+use super::messages::Person;
 use super::view::EntryView;
 
 const PAGE_ENTRIES: usize = 500;

@@ -10,6 +10,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http::{Extensions, HeaderMap, header};
+use jam_api::calls::json::{call, parse, respond};
 use jam_api::services::admission::Proxied;
 use jam_api::services::auth::AuthService;
 use jam_engine::error::http_error::HttpError;
@@ -21,7 +22,6 @@ use jam_proto::wire::v1::{Credentials, LogOutRequest, Login, RefreshRequest};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::messages::{call, parse, respond};
 use super::{Web, cookie};
 
 /// What `jam devices` calls an unknown browser.

@@ -11,6 +11,7 @@ use futures_util::{SinkExt, StreamExt};
 use http::{Extensions, StatusCode};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
+use jam_api::calls::json::{VERSION, encode, parse};
 use jam_api::server::{RemoteAddress, Tasks};
 use jam_api::services::admission::{Entered, Entrance};
 use jam_engine::error::api_error::ApiError;
@@ -29,7 +30,7 @@ use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message};
 
-use super::messages::{Failure, VERSION, encode, parse};
+use super::messages::Failure;
 use super::{MESSAGE_BYTES_MAX, Web};
 
 /// A page that takes nothing for so long is dropped, as a watcher is.

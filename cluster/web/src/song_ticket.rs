@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap, header};
+use jam_api::calls::json::{parse, respond};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_people::Requester;
@@ -14,7 +15,6 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::Web;
-use super::messages::{parse, respond};
 
 #[derive(Deserialize)]
 struct Wanted {

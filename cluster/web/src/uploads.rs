@@ -8,6 +8,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures_util::{Stream, TryStreamExt};
 use http::{Extensions, HeaderMap, Uri};
+use jam_api::calls::json::{call, respond};
 use jam_api::services::origin;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
@@ -20,7 +21,6 @@ use serde_json::json;
 use tonic::Status;
 
 use super::Web;
-use super::messages::{call, respond};
 
 const COVER_BYTES_MAX: usize = 512 << 10;
 

@@ -10,6 +10,7 @@ use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use http::Extensions;
+use jam_api::calls::json::{call, parse, respond};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_people::Requester;
@@ -25,7 +26,6 @@ use serde_json::json;
 
 use super::Web;
 use super::links::admits_guests;
-use super::messages::{call, parse, respond};
 
 const LIFETIME_MINUTES: i64 = 24 * 60;
 /// Further links in one minute borrow later minutes. Ended invites are remembered for an hour, so no secret is used twice.

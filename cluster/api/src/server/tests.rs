@@ -198,7 +198,7 @@ fn guarded(routes: Router, access: &Access) -> Handler {
     // Without a token, a request with `X-Forwarded-For` is served only with `--open-access`.
     let exceptions = Exceptions { open_access: access.token.is_none(), ..Exceptions::default() };
     Admission::new(access, Serves::ALL, exceptions)
-        .guard(move |request| routes.clone().oneshot(request))
+        .guard(move |request, _| routes.clone().oneshot(request))
 }
 
 #[tokio::test(start_paused = true)]

@@ -35,10 +35,11 @@ pub use self::entrance::{Entered, Entrance};
 use self::exposure::legacy_mode_allows;
 pub use self::exposure::{Proxied, has_forwarding_header};
 pub use self::rules::Serves;
-use self::rules::{Arrival, PeerRule, PeerToken, is_public, judge, need, price};
+use self::rules::{Arrival, PeerRule, PeerToken, judge};
 use self::token::Token;
-use super::access_log::{self, shown};
+use super::access_log;
 use super::patience;
+use crate::calls::{Call, Rights};
 use crate::config::origins::{self, HostNames, WebOrigins, has_grpc_content};
 use crate::config::{Access, Exceptions, legacy};
 use crate::server::{Answer, Caller, Full, Handler, RemoteAddress, Who};
@@ -119,7 +120,7 @@ impl Admission {
     }
 
     /// Has `serve` answer the requests that may come in.
-    pub fn guard<F>(self, serve: impl Fn(Request) -> F + Send + Sync + 'static) -> Handler
+    pub fn guard<F>(self, serve: impl Fn(Request, Call) -> F + Send + Sync + 'static) -> Handler
     where
         F: Future<Output = Result<Response, Infallible>> + Send + 'static,
     {
@@ -127,13 +128,18 @@ impl Admission {
         Arc::new(move |request, caller| {
             let door = door.clone();
             Box::pin(async move {
-                let next = |request| door.1(request).map(|Ok(response)| response);
+                let next = |request, call| door.1(request, call).map(|Ok(response)| response);
                 check_origin(&door.0, request, caller, next).await
             })
         })
     }
 
-    fn judge(&self, request: &Request, caller: &Caller) -> Result<(Who, Pass), ApiError> {
+    fn judge(
+        &self,
+        request: &Request,
+        call: &Call,
+        caller: &Caller,
+    ) -> Result<(Who, Pass), ApiError> {
         let from_loopback = RemoteAddress(caller.from).is_loopback();
         let is_forwarded = request.headers().contains_key(FORWARDED_KEY);
         let path = request.uri().path();
@@ -145,7 +151,7 @@ impl Admission {
             true => Pass::Shared,
             false => match Pass::of(self.people.get(), request, &caller.visit.last_token, is_local)
             {
-                Err(_) if is_public(path) => Pass::Shared,
+                Err(_) if call.rights == Rights::Anybody => Pass::Shared,
                 pass => pass?,
             },
         };
@@ -153,7 +159,7 @@ impl Admission {
             self.serves,
             if is_shut && self.rule == PeerRule::Loopback { PeerRule::Closed } else { self.rule },
             Arrival {
-                path,
+                call: *call,
                 is_forwarded,
                 from_loopback,
                 has_token,
@@ -169,7 +175,7 @@ impl Admission {
         if let Err(ApiError::PeerToken(reason)) = judged
             && self.log_limit.allows(Instant::now())
         {
-            let path = shown(path);
+            let path = call.name();
             tracing::warn!(path, reason, "refused a call that claimed to be from another node");
         }
         match judged {
@@ -178,7 +184,7 @@ impl Admission {
                 Err(ApiError::WrongToken)
             }
             Ok(Who::Client | Who::Stranger)
-                if self.exceptions.is_legacy() && !legacy_mode_allows(path, pass) =>
+                if self.exceptions.is_legacy() && !legacy_mode_allows(call, pass) =>
             {
                 Err(ApiError::Forbidden(legacy::ADVICE.to_owned()))
             }
@@ -247,7 +253,7 @@ async fn check_origin<F: Future<Output = Response>>(
     admission: &Arc<Admission>,
     mut request: Request,
     caller: Caller,
-    next: impl FnOnce(Request) -> F,
+    next: impl FnOnce(Request, Call) -> F,
 ) -> Response {
     let redirect = base_path::strip(&mut request, &admission.web_origins);
     admission.mark_if_proxied(&mut request);
@@ -277,11 +283,12 @@ async fn check<F: Future<Output = Response>>(
     verdict: Result<(), (StatusCode, String)>,
     mut request: Request,
     caller: Caller,
-    next: impl FnOnce(Request) -> F,
+    next: impl FnOnce(Request, Call) -> F,
 ) -> Response {
     let authenticates_later = request.headers().contains_key(header::UPGRADE)
         || origins::is_for_apps(request.uri().path());
     let is_grpc = has_grpc_content(request.headers());
+    let call = Call::of(request.uri().path());
     // Nobody else may say what a certificate said.
     request.headers_mut().remove(CERTIFIED_PLACE_KEY);
     if let Some(node) = &caller.node {
@@ -291,12 +298,12 @@ async fn check<F: Future<Output = Response>>(
         Err((status, sentence)) => (Who::Stranger, Err(plain(status, &sentence))),
         // A browser asks without its token whether it may send one.
         Ok(()) if request.method() == Method::OPTIONS => (Who::Stranger, Err(origins::preflight())),
-        Ok(()) => match admission.judge(&request, &caller) {
+        Ok(()) => match admission.judge(&request, &call, &caller) {
             Ok((who, pass)) => (who, Ok(pass)),
             Err(refusal) => (Who::Stranger, Err(admission.refuse(refusal, is_grpc))),
         },
     };
-    let (open, wait) = match caller.visit.enter(who, price(request.uri().path())) {
+    let (open, wait) = match caller.visit.enter(who, call.cost) {
         Ok(entered) => entered,
         Err(Full) => return admission.refuse(full(), is_grpc),
     };
@@ -320,15 +327,17 @@ async fn check<F: Future<Output = Response>>(
                 extensions.insert(Entrance { admission: admission.clone(), caller, proxied });
             }
             let next = |request: Request| async move {
-                let path = request.uri().path();
-                let (need, is_judged) = (need(path), who == Who::Client && !is_public(path));
+                let is_judged = who == Who::Client && call.rights != Rights::Anybody;
                 let people = admission.people.get().filter(|_| is_judged);
-                let served = pass.serve(people, need, request, next).await;
+                let served = pass.serve(people, call, request, |request| next(request, call)).await;
                 served.unwrap_or_else(|refusal| admission.refuse(refusal, is_grpc))
             };
             let patience = patience::of(request.headers());
-            patience::keep(patience, access_log::serve(&admission.requests, who, request, next))
-                .await
+            patience::keep(
+                patience,
+                access_log::serve(&admission.requests, who, call.name(), request, next),
+            )
+            .await
         }
     };
     if may_index {

@@ -28,6 +28,8 @@ use jam_songs::segments::{Receipt, Segments};
 use jam_world::LostLines;
 use tokio::sync::watch;
 
+use crate::calls::paths;
+use crate::calls::routes::HttpRoutes;
 use crate::config::certificates::Certificates;
 use crate::config::origins::has_grpc_content;
 use crate::services::report::Reporter;
@@ -71,21 +73,26 @@ pub struct Pages {
     pub lost_lines: Option<LostLines>,
 }
 
-/// The pages.
+/// The probes, the metrics and the songs.
 pub fn router(pages: Arc<Pages>) -> Router {
-    Router::new()
-        .route("/livez", get(|| async { "ok\n" }))
-        .route("/readyz", get(ready::ready))
-        .route("/metrics", get(metrics))
-        .route("/audio/{track}", get(audio::original))
-        .route("/audio/{track}/cover", get(audio::cover))
-        .route("/audio/{track}/waveform", get(audio::waveform))
-        .route("/audio/{track}/{quality}/manifest", get(audio::manifest))
-        .route("/audio/{track}/{quality}/manifest.json", get(audio::manifest_json))
-        .route("/audio/{track}/{quality}/{index}/{hash}", get(audio::segment))
-        .route("/audio/{track}/{quality}/{index}/{hash}/pcm", get(audio::pcm))
-        .route("/audio/{track}/{quality}/{index}/{hash}/pcm/hash", get(cdn::pcm_hash))
-        .route("/audio/{track}/check", get(cdn::check))
+    routes(pages).into()
+}
+
+/// The routes of [`router`], for a node's own router.
+pub fn routes(pages: Arc<Pages>) -> HttpRoutes<()> {
+    HttpRoutes::default()
+        .route(paths::LIVEZ, get(|| async { "ok\n" }))
+        .route(paths::READYZ, get(ready::ready))
+        .route(paths::METRICS, get(metrics))
+        .route(paths::AUDIO_ORIGINAL, get(audio::original))
+        .route(paths::AUDIO_COVER, get(audio::cover))
+        .route(paths::AUDIO_WAVEFORM, get(audio::waveform))
+        .route(paths::AUDIO_MANIFEST, get(audio::manifest))
+        .route(paths::AUDIO_MANIFEST_JSON, get(audio::manifest_json))
+        .route(paths::AUDIO_SEGMENT, get(audio::segment))
+        .route(paths::AUDIO_PCM, get(audio::pcm))
+        .route(paths::AUDIO_PCM_HASH, get(cdn::pcm_hash))
+        .route(paths::AUDIO_CHECK, get(cdn::check))
         .with_state(pages)
 }
 

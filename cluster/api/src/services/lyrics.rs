@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::{DefaultBodyLimit, Path, State};
 use axum::routing::post;
 use bytes::Bytes;
@@ -23,6 +22,8 @@ use jam_proto::wire::v1::{AttachLyricsRequest, LyricsRequest, SongLyrics, Track}
 use tonic::{Request, Response, Status};
 
 use super::sources::SourcesService;
+use crate::calls::paths;
+use crate::calls::routes::HttpRoutes;
 
 #[tonic::async_trait]
 impl Lyrics for SourcesService {
@@ -53,9 +54,9 @@ async fn attach_file(
 }
 
 impl SourcesService {
-    pub fn lyrics_route(self: Arc<Self>) -> Router {
+    pub fn lyrics_route(self: Arc<Self>) -> HttpRoutes<()> {
         let attach = post(attach_file).layer(DefaultBodyLimit::max(jam_files::lyrics::BYTES_MAX));
-        Router::new().route("/web/lyrics/{track}", attach).with_state(self)
+        HttpRoutes::default().route(paths::LYRICS, attach).with_state(self)
     }
 
     async fn read_lyrics(

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::Body;
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
@@ -24,6 +23,8 @@ use jam_proto::wire::log::v1::ItemDetails;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::http::{Range, parse_range};
+use crate::calls::paths;
+use crate::calls::routes::HttpRoutes;
 
 /// For Opus without a cap.
 const DEFAULT_KBPS: u32 = 128;
@@ -83,8 +84,8 @@ impl Wanted {
 }
 
 impl RelayService {
-    pub fn route(self: Arc<Self>) -> Router {
-        Router::new().route("/web/sound/{song}", get(serve)).with_state(self)
+    pub fn route(self: Arc<Self>) -> HttpRoutes<()> {
+        HttpRoutes::default().route(paths::SOUND, get(serve)).with_state(self)
     }
 
     /// Answers a request for a song, if the caller may use it.

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::{Path, State};
 use axum::response::IntoResponse;
 use axum::routing::get;
@@ -27,6 +26,9 @@ use jam_proto::wire::v1::{
 };
 use tonic::{Request, Response, Status};
 
+use crate::calls::paths;
+use crate::calls::routes::HttpRoutes;
+
 /// A cover's address stays the same when its picture or the caller's rights change.
 const CACHE_CONTROL: &str = "private, max-age=600";
 
@@ -36,8 +38,8 @@ pub struct SourcesService {
 }
 
 impl SourcesService {
-    pub fn cover_route(self: Arc<Self>) -> Router {
-        Router::new().route("/web/covers/{cover}", get(cover)).with_state(self)
+    pub fn cover_route(self: Arc<Self>) -> HttpRoutes<()> {
+        HttpRoutes::default().route(paths::COVER, get(cover)).with_state(self)
     }
 
     /// Starts scans of the named sources first. An empty name stands for all.

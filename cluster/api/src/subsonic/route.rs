@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
 use axum::response::Response;
@@ -24,18 +23,20 @@ use super::elements::Style::{Folders, Tags};
 use super::failure::{Answer, Failure};
 use super::view::View;
 use super::{browse, jukebox, lists, media, personal, playlists, search, system};
+use crate::calls::paths;
+use crate::calls::routes::HttpRoutes;
 use crate::services::app_passwords::Credentials;
 
 /// The body comes before the login, so anybody can send one.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
-pub fn router(services: Services) -> Router {
+pub fn router(services: Services) -> HttpRoutes<()> {
     let shared: Opaque<Shared> = Arc::new(Shared::new(services)).into();
     let handler = any(move |request: Request| serve(shared.clone(), request).boxed());
-    Router::new()
-        .route("/rest", handler.clone())
-        .route("/rest/", handler.clone())
-        .route("/rest/{*method}", handler)
+    HttpRoutes::default()
+        .route(paths::REST, handler.clone())
+        .route(paths::REST_ROOT, handler.clone())
+        .route(paths::REST_METHOD, handler)
 }
 
 async fn serve(shared: Opaque<Shared>, request: Request) -> Response {

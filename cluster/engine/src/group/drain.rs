@@ -15,9 +15,6 @@ use crate::group::shard::Group;
 const STEP_ASIDE_EVERY: Duration = Duration::from_secs(1);
 /// The interval between checks of whether an edge's lease has expired.
 const CHECK_LEASE_EVERY: Duration = Duration::from_millis(200);
-/// Rooms and songs. A client still finds the other nodes here, and a page its files and its login.
-const REFUSED_PATHS: [&str; 5] =
-    ["/jam.v1.Rooms/", "/jam.v1.Commands/", "/jam.v1.Songs/", "/jam.v1.Segments/", "/audio/"];
 
 /// How this node treats clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -36,11 +33,6 @@ impl Intake {
     pub fn farewell(self) -> ApiError {
         let state = if self == Self::Drained { "drained" } else { "stopping" };
         ApiError::Unavailable(format!("this node is {state}; use another node"))
-    }
-
-    /// Whether a client's request for a path is refused.
-    pub fn refuses(self, path: &str) -> bool {
-        self == Self::Drained && REFUSED_PATHS.iter().any(|refused| path.starts_with(refused))
     }
 }
 

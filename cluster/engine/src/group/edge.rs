@@ -16,13 +16,6 @@ use crate::error::api_error::ApiError;
 const RENEW_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
-/// With these, operators diagnose an outdated edge and clients find the other nodes.
-const DIAGNOSTIC_PATHS: [&str; 4] = ["/livez", "/readyz", "/metrics", "/jam.v1.Cluster/"];
-
-/// Whether a client's request for `path` gets the [`refusal`].
-pub fn refuses(group: &Group, path: &str) -> bool {
-    group.is_outdated() && !DIAGNOSTIC_PATHS.iter().any(|open| path.starts_with(open))
-}
 
 /// Returns the error that an outdated edge sends to its clients.
 pub fn refusal() -> ApiError {

@@ -32,6 +32,7 @@ pub use self::lists::{Lists, Query};
 use self::search::{Asker, Searcher};
 use super::changes::{Changes, browsing_viewer};
 use super::rows;
+use crate::JsonCall;
 
 const ROWS_DEFAULT: usize = 50;
 const ROWS_MAX: usize = 500;
@@ -116,7 +117,11 @@ impl CatalogService {
 #[tonic::async_trait]
 impl Catalog for CatalogService {
     async fn search(&self, request: Request<SearchRequest>) -> Result<Response<Listing>, Status> {
-        let (who, request) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let is_json = request.extensions().get::<JsonCall>().is_some();
+        let mut request = request.into_inner();
+        // Over JSON, close matches are the default.
+        request.close = request.close.or(is_json.then_some(true));
         expect_few_words(&request.words)?;
         if !extras::types(&request).iter().all(|kind| extras::TYPES.contains(kind)) {
             return Err(invalid(

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt, TryStreamExt};
 use http::{Extensions, HeaderMap, Uri, header};
+use jam_api::calls::json::respond;
 use jam_api::services::admission::download_cookie;
 use jam_backup::{Download, Flaw};
 use jam_engine::error::api_error::ApiError;
@@ -23,7 +24,6 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use super::{Operator, unavailable};
 use crate::cookie::Caller;
-use crate::messages::respond;
 
 /// At one node. Each holds an encoded copy of the state.
 pub(super) const DOWNLOADS_MAX: usize = 2;

@@ -15,13 +15,10 @@ use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 use jam_proto::people::{Denial, Kind};
 
 use super::token::{bearer, presented};
+use crate::calls::Call;
 use crate::config::origins::share_with_all;
 use crate::server::{Holder, Tasks};
-use crate::services::access_log::shown;
 use crate::services::http::parse_track;
-
-/// The one call of operators that works without a quorum: it concerns this node alone.
-const SNAPSHOT_PATH: &str = "/jam.v1.Cluster/Snapshot";
 
 /// What a request comes in by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -104,10 +101,11 @@ impl Pass {
     pub(super) async fn serve<F: Future<Output = Response>>(
         self,
         people: Option<&Arc<Directory>>,
-        need: Need,
+        call: Call,
         mut request: Request,
         next: impl FnOnce(Request) -> F,
     ) -> Result<Response, ApiError> {
+        let need = call.need();
         let (people, principal) = match (people, self) {
             (Some(people), Self::Own(principal)) => (people, principal),
             (Some(people), Self::Shared) if need == Need::Operate => {
@@ -127,7 +125,7 @@ impl Pass {
         people.allows(&principal, need)?;
         let who = Requester::new(people.clone(), principal);
         if need == Need::Operate {
-            return Box::pin(operate(people, principal, who, request, next)).await;
+            return Box::pin(operate(people, principal, who, call, request, next)).await;
         }
         if let Some(track) = track_of(&request) {
             who.expect_hear(track?).await?;
@@ -142,14 +140,15 @@ async fn operate<F: Future<Output = Response>>(
     people: &Directory,
     principal: Principal,
     who: Requester,
+    call: Call,
     mut request: Request,
     next: impl FnOnce(Request) -> F,
 ) -> Result<Response, ApiError> {
-    if principal != Principal::Admin && request.uri().path() != SNAPSHOT_PATH {
+    if principal != Principal::Admin && call.needs_quorum {
         people.catch_up().await?;
         people.allows(&principal, Need::Operate)?;
     }
-    let record = people.record(who.actor(), shown(request.uri().path()));
+    let record = people.record(who.actor(), call.name());
     people.audit.write(&record, "asked").await;
     request.extensions_mut().insert(who);
     let response = next(request).await;

@@ -3,11 +3,11 @@
 use axum::extract::Request;
 use http::{HeaderMap, HeaderValue, Method, header};
 
-use crate::services::app_paths::BACKUP_PATH;
+use crate::calls::paths;
 
 const COOKIE: &str = "jam-download=";
 
-/// The `Set-Cookie` value for a request to [`BACKUP_PATH`]. Its default path is that of the login's cookie, also behind a proxy.
+/// The `Set-Cookie` value for a request to [`paths::BACKUP`]. Its default path is that of the login's cookie, also behind a proxy.
 pub fn download_cookie(headers: &HeaderMap) -> Option<String> {
     let token = headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")?;
     let is_https =
@@ -18,7 +18,7 @@ pub fn download_cookie(headers: &HeaderMap) -> Option<String> {
 
 /// Copies the token to where every other request has it.
 pub(super) fn present_token(request: &mut Request) {
-    if request.uri().path() != BACKUP_PATH || request.method() != Method::GET {
+    if request.uri().path() != paths::BACKUP.path() || request.method() != Method::GET {
         return;
     }
     let lines = request.headers().get_all(header::COOKIE).into_iter();

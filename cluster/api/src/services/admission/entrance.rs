@@ -11,10 +11,11 @@ use jam_proto::people::rights::{Need, Principal};
 
 use super::client::Pass;
 use super::{Admission, Proxied};
+use crate::calls::paths::{self, Route};
 use crate::server::{Caller, Full, Who};
 
 /// A path that strangers may not ask for, and that only reads.
-const AS_FOR: &str = "/web/rooms";
+const AS_FOR: Route = paths::ROOMS;
 
 /// Lets an upgraded connection in. Until then it is a stranger's, with a stranger's time and budget.
 #[derive(Clone)]
@@ -47,7 +48,7 @@ impl Entrance {
     }
 
     fn judge(&self, people: &Arc<Directory>, token: &str) -> Result<Entered, ApiError> {
-        let mut request = Request::get(AS_FOR);
+        let mut request = Request::get(AS_FOR.path());
         if let Some(proxied) = self.proxied {
             request = request.extension(proxied);
         }
@@ -55,7 +56,7 @@ impl Entrance {
             request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
         }
         let request = request.body(Body::empty()).map_err(|_| ApiError::WrongToken)?;
-        let (who, pass) = self.admission.judge(&request, &self.caller)?;
+        let (who, pass) = self.admission.judge(&request, &AS_FOR.call(), &self.caller)?;
         let principal = match pass {
             Pass::Own(principal) => principal,
             Pass::Shared | Pass::Address { .. } => Principal::Unverified,

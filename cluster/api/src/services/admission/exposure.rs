@@ -4,7 +4,7 @@ use http::HeaderMap;
 use jam_proto::people::rights::Principal;
 
 use super::client::Pass;
-use crate::services::app_paths::{BACKUP_PATH, JOIN_TOKEN_PATH};
+use crate::calls::{Call, Legacy};
 
 /// Marks a request that needs credentials because it came through a proxy.
 #[derive(Clone, Copy, Debug)]
@@ -18,16 +18,11 @@ pub fn has_forwarding_header(headers: &HeaderMap) -> bool {
     names.any(|name| name.starts_with("x-forwarded-") || NAMES.contains(&name))
 }
 
-/// Whether a client may ask for a path in legacy mode. The client token keeps the cluster operations of the first release. The admin
-/// token proves access to the data folder, so it can also make backups.
-pub(super) fn legacy_mode_allows(path: &str, pass: Pass) -> bool {
-    match path.strip_prefix("/jam.v1.").and_then(|call| call.split_once('/')) {
-        Some(("Auth" | "DeviceLogin" | "Accounts" | "DataExport", _)) => false,
-        Some(("Cluster", "Status" | "Inspect" | "Transfer" | "Replace" | "Snapshot")) => true,
-        Some(("Cluster", _)) => pass == Pass::Own(Principal::Admin),
-        _ if matches!(path, BACKUP_PATH | JOIN_TOKEN_PATH) => false,
-        _ if path.starts_with("/web/api/DataExport/") => false,
-        _ if path.starts_with("/web/session/") => false,
-        _ => !matches!(path, "/web/accept" | "/web/invites" | "/web/account" | "/web/wall"),
+/// Whether a client may make a call in legacy mode.
+pub(super) fn legacy_mode_allows(call: &Call, pass: Pass) -> bool {
+    match call.legacy {
+        Legacy::Allowed => true,
+        Legacy::AdminToken => pass == Pass::Own(Principal::Admin),
+        Legacy::Refused => false,
     }
 }

@@ -1,27 +1,9 @@
 //! Which door takes which request, and what a request needs. Pure.
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::people::rights::Need;
 
-use crate::config::origins::is_for_apps;
+use crate::calls::{Call, Rights, paths};
 use crate::server::Who;
-use crate::services::app_paths::{BACKUP_PATH, JOIN_TOKEN_PATH, is_app_path};
-
-/// The services that only other nodes call: `Peer`, `Forward`, `Clocks` and `Blobs`.
-pub const PEER_PATHS: &str = "/jam.peer.";
-/// The service for operators, most of whose calls ask all nodes.
-const CLUSTER_PATHS: &str = "/jam.v1.Cluster/";
-/// What one of those counts for, of the requests that a connection may make.
-const CLUSTER_PRICE: u32 = 20;
-/// The one that clients call as well, to find the leader.
-const STATUS_PATH: &str = "/jam.v1.Cluster/Status";
-/// The service that gives out tokens.
-const AUTH_PATHS: &str = "/jam.v1.Auth/";
-/// Both clients and operators need it.
-const ACCOUNTS_PATHS: &str = "/jam.v1.Accounts/";
-/// The call by which a node gets a certificate. It checks the credential in its request itself.
-const ENROLL_PATH: &str = "/jam.peer.v1.Enrollment/Enroll";
-const METRICS_PATH: &str = "/metrics";
 
 const MISSING: &str = "a node accepts calls from other nodes only with a peer token: start the calling node with the \
                        --peer-token-file of this cluster";
@@ -92,9 +74,9 @@ pub enum PeerToken {
 
 /// What a request says of where it comes from, and what it presents.
 #[derive(Clone, Copy, Debug)]
-pub struct Arrival<'a> {
-    /// Of its URI.
-    pub path: &'a str,
+pub struct Arrival {
+    /// What it asks for.
+    pub call: Call,
     /// It says that another node passed it on.
     pub is_forwarded: bool,
     /// It comes from this machine.
@@ -117,10 +99,11 @@ pub struct Arrival<'a> {
 ///
 /// # Errors
 /// Why it may not.
-pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival<'_>) -> Result<Who, ApiError> {
-    let is_nodes = arrival.is_forwarded || arrival.path.starts_with(PEER_PATHS);
+pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival) -> Result<Who, ApiError> {
+    let call = arrival.call;
+    let is_nodes = arrival.is_forwarded || call.is_for_nodes();
     if serves == Serves::NODES {
-        if arrival.path == ENROLL_PATH && rule == PeerRule::Certificate {
+        if call.rights == Rights::JoiningNode && rule == PeerRule::Certificate {
             return Ok(Who::Stranger);
         }
         return judge_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
@@ -129,32 +112,31 @@ pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival<'_>) -> Result<Who
         let elsewhere = if serves.clients { OTHER_DOOR } else { CLIENTS_DOOR };
         return Err(ApiError::Forbidden(elsewhere.to_owned()));
     }
-    if (is_page(arrival.path) || is_for_apps(arrival.path)) && !serves.clients {
+    let is_public = call.rights == Rights::Anybody;
+    let is_on_this_port = serves.clients || call.is_on_any_port;
+    if is_public && !is_on_this_port {
         return Err(ApiError::Forbidden(CLIENTS_DOOR.to_owned()));
     }
     let is_client = arrival.has_token || arrival.has_login;
-    if is_public(arrival.path) {
+    if is_public {
         return Ok(if is_client { Who::Client } else { Who::Stranger });
     }
     if is_nodes {
         return judge_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
     }
-    let is_metrics = arrival.path == METRICS_PATH;
+    let is_metrics = call.path == paths::METRICS.path();
     let has_key = is_client || is_metrics && arrival.has_metrics_token;
     if !has_key {
         return Err(ApiError::Unauthenticated);
     }
-    let is_for_both = arrival.path == STATUS_PATH || arrival.path.starts_with(ACCOUNTS_PATHS);
-    match matches!(need(arrival.path), Need::Monitor | Need::Operate) {
+    match matches!(call.rights, Rights::Monitor | Rights::Operator) {
         true if !serves.operators => Err(ApiError::Forbidden(OPERATORS_DOOR.to_owned())),
-        false if !serves.clients && !is_for_both => {
-            Err(ApiError::Forbidden(CLIENTS_DOOR.to_owned()))
-        }
+        false if !is_on_this_port => Err(ApiError::Forbidden(CLIENTS_DOOR.to_owned())),
         _ => Ok(Who::Client),
     }
 }
 
-fn judge_node(rule: PeerRule, arrival: Arrival<'_>) -> Result<(), &'static str> {
+fn judge_node(rule: PeerRule, arrival: Arrival) -> Result<(), &'static str> {
     if arrival.has_certificate {
         return Ok(());
     }
@@ -170,64 +152,4 @@ fn judge_node(rule: PeerRule, arrival: Arrival<'_>) -> Result<(), &'static str> 
         (PeerRule::Loopback | PeerRule::ClientToken, _) => Err(NO_CLIENT_TOKEN),
         (PeerRule::Closed, _) => Err(EXPOSED),
     }
-}
-
-/// What a request counts for, of those that a connection may make.
-pub fn price(path: &str) -> u32 {
-    if path.starts_with(CLUSTER_PATHS) { CLUSTER_PRICE } else { 1 }
-}
-
-/// What a client needs for a path. What is not known to only read counts as a change.
-pub fn need(path: &str) -> Need {
-    let Some(call) = path.strip_prefix("/jam.v1.").or_else(|| path.strip_prefix("/web/api/"))
-    else {
-        return match path.strip_prefix("/web/") {
-            _ if path == METRICS_PATH => Need::Monitor,
-            _ if matches!(path, BACKUP_PATH | JOIN_TOKEN_PATH) => Need::Operate,
-            Some("installation") => Need::Read,
-            None | Some("rooms" | "search" | "qr" | "queue" | "members" | "address") => Need::Read,
-            Some("ticket") => Need::Read,
-            Some(path) if path.starts_with("covers/") || path.starts_with("sound/") => Need::Read,
-            Some(_) => Need::Write,
-        };
-    };
-    match call.split_once('/') {
-        Some(("Time" | "Segments", _) | ("Cluster", "Status") | ("Songs", "Fetch" | "Doubt")) => {
-            Need::Read
-        }
-        Some(("Rooms", "Watch" | "Status" | "StaleStatus" | "ListRooms" | "StaleRooms")) => {
-            Need::Read
-        }
-        Some(("Catalog", _) | ("Library", "ShowRoom") | ("Sources", "Status" | "Cover")) => {
-            Need::Read
-        }
-        Some(("Speakers", "List" | "Watch") | ("Plays", "Recent" | "Stats" | "ListeningNow")) => {
-            Need::Read
-        }
-        Some(("Lyrics", "Get") | ("Listeners", "Watch") | ("Bridges", "List")) => Need::Read,
-        Some(("Party", "Reactions" | "Recap" | "Wishes")) => Need::Read,
-        Some(("Podcasts", "List") | ("Order", "Show")) => Need::Read,
-        Some(("Playlists", "Show" | "List" | "Watch" | "Likes" | "Liked")) => Need::Read,
-        Some(("Social", "People" | "Profile" | "Popular" | "Inbox")) => Need::Read,
-        Some(("Radio", "Similar") | ("Ratings", "List")) => Need::Read,
-        Some(("Cluster", "Inspect") | ("Failover", "Show")) => Need::Monitor,
-        Some(("Cluster" | "ClusterSettings" | "Failover" | "Machines", _)) => Need::Operate,
-        _ => Need::Write,
-    }
-}
-
-/// Whether strangers may ask for a path.
-pub fn is_public(path: &str) -> bool {
-    matches!(path, "/livez" | "/readyz" | "/jam.v1.DeviceLogin/Poll")
-        || path.starts_with(AUTH_PATHS)
-        || is_page(path)
-        || is_for_apps(path)
-}
-
-/// The web page, what gives it a token, and its sockets, which ask for the token themselves.
-fn is_page(path: &str) -> bool {
-    matches!(path, "/" | "/web/session" | "/web/preview" | "/web/room" | "/web/time")
-        || matches!(path, "/web/session/wait" | "/web/session/oidc")
-        || is_app_path(path)
-        || path.starts_with("/web/app/")
 }

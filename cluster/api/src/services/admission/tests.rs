@@ -3,6 +3,7 @@
 use super::rules::*;
 use super::*;
 
+const PEER_PATHS: &str = "/jam.peer.";
 const RAFT: &str = "/jam.peer.v1.Peer/Append";
 const FORWARD: &str = "/jam.peer.v1.Forward/Propose";
 const BLOBS: &str = "/jam.peer.v1.Blobs/Read";
@@ -16,7 +17,7 @@ const CLIENTS: Serves = Serves { nodes: false, ..Serves::ALL };
 /// What is said of a request: `ok`, or the code of the refusal.
 fn said(rule: PeerRule, path: &str, far: bool, token: bool, peer_token: PeerToken) -> String {
     let arrival = Arrival {
-        path,
+        call: Call::of(path),
         is_forwarded: false,
         from_loopback: !far,
         has_token: token,
@@ -30,7 +31,7 @@ fn said(rule: PeerRule, path: &str, far: bool, token: bool, peer_token: PeerToke
         // With the mark, it is judged as a call between nodes.
         let marked = judge(Serves::ALL, rule, Arrival { is_forwarded: true, ..arrival });
         let open = matches!(path, "/livez" | "/readyz");
-        let node = judge(Serves::ALL, rule, Arrival { path: RAFT, ..arrival });
+        let node = judge(Serves::ALL, rule, Arrival { call: Call::of(RAFT), ..arrival });
         assert_eq!(marked, if open { judged.clone() } else { node }, "{arrival:?}");
     }
     let who = match (path.starts_with(PEER_PATHS), token) {
@@ -64,7 +65,7 @@ fn a_door_is_for_those_whom_it_serves() {
             [(true, PeerToken::Known), (true, PeerToken::Missing), (false, PeerToken::Known)]
         {
             let arrival = Arrival {
-                path,
+                call: Call::of(path),
                 is_forwarded,
                 from_loopback: true,
                 has_token,
@@ -128,7 +129,7 @@ fn a_certificate_makes_a_node_and_nothing_else_does_where_one_is_wanted() {
     use PeerRule::{Certificate, Loopback, Token, TokenOrNone};
     for path in [RAFT, FORWARD, ROOMS] {
         let arrival = Arrival {
-            path,
+            call: Call::of(path),
             is_forwarded: false,
             from_loopback: true,
             has_token: true,
@@ -162,7 +163,7 @@ fn operators_have_a_door_of_their_own_where_they_want_one() {
     let clients = Serves { operators: false, ..Serves::ALL };
     let said = |serves, path, has_token, has_metrics_token| {
         let arrival = Arrival {
-            path,
+            call: Call::of(path),
             is_forwarded: false,
             from_loopback: true,
             has_token,

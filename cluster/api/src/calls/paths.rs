@@ -1,0 +1,146 @@
+//! The declarations of the HTTP routes that are not generated from `proto/wire`.
+
+use super::views::APP_SECTIONS;
+use super::{Call, Legacy, Rights};
+
+/// A declared HTTP route. Only this module can make one, so admission knows every route that a router serves.
+#[derive(Clone, Copy, Debug)]
+pub struct Route(pub(super) Call);
+
+/// Defines a constant for each route, and the list of all of them.
+macro_rules! routes {
+    ($($name:ident = $route:expr;)*) => {
+        $(pub const $name: Route = $route;)*
+        pub(super) const ALL: &[Route] = &[$($name),*];
+    };
+}
+
+routes! {
+    // Probes and metrics.
+    LIVEZ = public("/livez").on_any_port().diagnostic();
+    READYZ = public("/readyz").on_any_port().diagnostic();
+    METRICS = monitor("/metrics").diagnostic();
+
+    // Songs for players. All of these begin alike, so they must have the same rights.
+    AUDIO_ORIGINAL = read("/audio/{track}").refused_when_drained();
+    AUDIO_COVER = read("/audio/{track}/cover").refused_when_drained();
+    AUDIO_WAVEFORM = read("/audio/{track}/waveform").refused_when_drained();
+    AUDIO_CHECK = read("/audio/{track}/check").refused_when_drained();
+    AUDIO_MANIFEST = read("/audio/{track}/{quality}/manifest").refused_when_drained();
+    AUDIO_MANIFEST_JSON = read("/audio/{track}/{quality}/manifest.json").refused_when_drained();
+    AUDIO_SEGMENT = read("/audio/{track}/{quality}/{index}/{hash}").refused_when_drained();
+    AUDIO_PCM = read("/audio/{track}/{quality}/{index}/{hash}/pcm").refused_when_drained();
+    AUDIO_PCM_HASH = read("/audio/{track}/{quality}/{index}/{hash}/pcm/hash").refused_when_drained();
+
+    // The Subsonic API checks app passwords itself.
+    REST = public("/rest");
+    REST_ROOT = public("/rest/");
+    REST_METHOD = public("/rest/{*method}");
+
+    // The web app and its login. The two sockets ask for a token in their first message.
+    HOME = public("/");
+    ROOM_LINK = public("/j/{code}");
+    ROOM_SCREEN = public("/j/{code}/screen");
+    APP_FILE = public("/web/app/{*name}");
+    PREVIEW = public("/web/preview");
+    SESSION = public("/web/session");
+    SESSION_WAIT = public("/web/session/wait").not_in_legacy_mode();
+    SESSION_OIDC = public("/web/session/oidc").not_in_legacy_mode();
+    ROOM_SOCKET = public("/web/room");
+    TIME_SOCKET = public("/web/time");
+
+    // What the web app reads.
+    ADDRESS = read("/web/address");
+    INSTALLATION = read("/web/installation");
+    MEMBERS = read("/web/members");
+    QR = read("/web/qr");
+    QUEUE = read("/web/queue");
+    ROOMS = read("/web/rooms");
+    SEARCH = read("/web/search");
+    TICKET = read("/web/ticket");
+    COVER = read("/web/covers/{cover}");
+    SOUND = read("/web/sound/{song}");
+    CLUSTER_STATUS = read("/web/api/Cluster/Status");
+
+    // What the web app changes.
+    CREATE = write("/web/create");
+    LOGOUT = write("/web/logout");
+    SONGS = write("/web/songs");
+    LYRICS = write("/web/lyrics/{track}");
+    UPLOAD_PIECE = write("/web/uploads/{key}/{bytes}/{offset}");
+    ACCEPT = write("/web/accept").not_in_legacy_mode();
+    ACCOUNT = write("/web/account").not_in_legacy_mode();
+    INVITES = write("/web/invites").not_in_legacy_mode();
+    WALL = write("/web/wall").not_in_legacy_mode();
+    SESSION_APPROVAL = write("/web/session/approval").not_in_legacy_mode();
+    SESSION_METHODS = write("/web/session/methods").not_in_legacy_mode();
+
+    // For operators. The last two are below `/web/session`, so that browsers send the login's cookie.
+    CLUSTER_INSPECT = monitor("/web/api/Cluster/Inspect");
+    FAILOVER_SHOW = monitor("/web/api/Failover/Show");
+    BACKUP = operate("/web/session/backup").not_in_legacy_mode();
+    JOIN_TOKEN = operate("/web/session/join-token").not_in_legacy_mode();
+}
+
+/// The declaration of the route that a path would reach. Parameters are not parsed: a pattern matches by the text before its first one.
+pub(super) fn find(path: &str) -> Option<Call> {
+    let matches = |call: &Call| match call.path.split_once('{') {
+        Some((prefix, _)) => path.starts_with(prefix),
+        None => path == call.path,
+    };
+    ALL.iter().map(|route| route.0).find(matches).or_else(|| {
+        let section = path.split('/').nth(1)?;
+        APP_SECTIONS.contains(&section).then_some(Call { path: "(a view)", ..HOME.0 })
+    })
+}
+
+/// Needs no credentials.
+const fn public(path: &'static str) -> Route {
+    Route(Call::new(path, Rights::Anybody))
+}
+
+/// Is for clients, and works without a quorum.
+const fn read(path: &'static str) -> Route {
+    Route(Call::new(path, Rights::Client))
+}
+
+/// Is for clients, and needs a quorum.
+const fn write(path: &'static str) -> Route {
+    Route(Call { needs_quorum: true, ..Call::new(path, Rights::Client) })
+}
+
+/// Is for operators, and works without a quorum.
+const fn monitor(path: &'static str) -> Route {
+    Route(Call::new(path, Rights::Monitor))
+}
+
+/// Is for operators, needs a quorum, and is audited.
+const fn operate(path: &'static str) -> Route {
+    Route(Call { needs_quorum: true, ..Call::new(path, Rights::Operator) })
+}
+
+impl Route {
+    pub const fn path(self) -> &'static str {
+        self.0.path
+    }
+
+    pub const fn call(self) -> Call {
+        self.0
+    }
+
+    const fn on_any_port(self) -> Self {
+        Self(Call { is_on_any_port: true, ..self.0 })
+    }
+
+    const fn diagnostic(self) -> Self {
+        Self(Call { is_diagnostic: true, ..self.0 })
+    }
+
+    const fn refused_when_drained(self) -> Self {
+        Self(Call { is_refused_when_drained: true, ..self.0 })
+    }
+
+    const fn not_in_legacy_mode(self) -> Self {
+        Self(Call { legacy: Legacy::Refused, ..self.0 })
+    }
+}

@@ -1,0 +1,125 @@
+//! The routers of a node. They take only declared calls.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::DefaultBodyLimit;
+use axum::response::Response;
+use axum::routing::{MethodRouter, post};
+use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use http::Extensions;
+use jam_engine::error::http_error::HttpError;
+use jam_features::JsonCall;
+use jam_proto::limits::REQUEST_BYTES_MAX;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tonic::service::RoutesBuilder;
+use tonic::{Request, Status};
+
+use super::json::{call, parse, respond};
+use super::paths::Route;
+use super::views::APP_SECTIONS;
+
+/// All that a node serves. For each service with JSON calls, the build script generates a method such as `add_party`.
+#[derive(Default)]
+pub struct Routes {
+    /// For the services that have no JSON calls.
+    pub grpc: RoutesBuilder,
+    http: Router,
+}
+
+/// The HTTP routes whose handlers share one state.
+pub struct HttpRoutes<S>(Router<S>);
+
+/// A unary method of a service's generated trait.
+type Method<S, Asked, Reply> =
+    for<'a> fn(&'a S, Request<Asked>) -> BoxFuture<'a, Result<tonic::Response<Reply>, Status>>;
+/// A method without its types, so that the router's code is compiled once for all methods.
+type Handler =
+    Arc<dyn Fn(Extensions, Bytes) -> BoxFuture<'static, Result<Response, HttpError>> + Send + Sync>;
+
+include!(concat!(env!("OUT_DIR"), "/routes.rs"));
+
+impl Routes {
+    pub fn add_http(&mut self, routes: HttpRoutes<()>) {
+        self.http = std::mem::take(&mut self.http).merge(routes.0);
+    }
+
+    /// The router of the gRPC services, and that of everything else.
+    pub fn into_routers(self) -> (Router, Router) {
+        (self.grpc.routes().into_axum_router(), self.http)
+    }
+
+    /// Serves a method as JSON. It takes and answers the same messages as over gRPC, through the same code.
+    fn add_json<S, Asked, Reply>(
+        &mut self,
+        path: &str,
+        service: &Arc<S>,
+        method: Method<S, Asked, Reply>,
+    ) where
+        S: Send + Sync + 'static,
+        Asked: DeserializeOwned + Send + 'static,
+        Reply: Serialize + 'static,
+    {
+        let service = service.clone();
+        let handler: Handler = Arc::new(move |extensions, body| {
+            let service = service.clone();
+            async move {
+                let mut request = call(&extensions, parse(&body)?);
+                request.extensions_mut().insert(JsonCall);
+                Ok(respond(method(&service, request).await?.get_ref()))
+            }
+            .boxed()
+        });
+        self.add_handler(path, handler);
+    }
+
+    fn add_handler(&mut self, path: &str, handler: Handler) {
+        let answer = post(move |extensions: Extensions, body: Bytes| handler(extensions, body));
+        let answer = answer.layer(DefaultBodyLimit::max(REQUEST_BYTES_MAX));
+        self.http = std::mem::take(&mut self.http).route(path, answer);
+    }
+}
+
+impl<S: Clone + Send + Sync + 'static> Default for HttpRoutes<S> {
+    fn default() -> Self {
+        Self(Router::new())
+    }
+}
+
+impl<S: Clone + Send + Sync + 'static> HttpRoutes<S> {
+    pub fn route(self, route: Route, handler: MethodRouter<S>) -> Self {
+        Self(self.0.route(route.path(), handler))
+    }
+
+    /// Serves the web app's document at the path of each view.
+    pub fn views(self, document: &MethodRouter<S>) -> Self {
+        let mut router = self.0;
+        for section in APP_SECTIONS {
+            for rest in ["", "/", "/{code}", "/{code}/", "/{code}/{*rest}"] {
+                let path = format!("/{section}{rest}");
+                if path != super::paths::ROOM_LINK.path() {
+                    router = router.route(&path, document.clone());
+                }
+            }
+        }
+        Self(router)
+    }
+
+    /// Limits the request bodies of the routes that were added so far.
+    pub fn body_bytes_max(self, bytes: usize) -> Self {
+        Self(self.0.layer(DefaultBodyLimit::max(bytes)))
+    }
+
+    pub fn with_state(self, state: S) -> HttpRoutes<()> {
+        HttpRoutes(self.0.with_state(state))
+    }
+}
+
+impl From<HttpRoutes<()>> for Router {
+    fn from(routes: HttpRoutes<()>) -> Self {
+        routes.0
+    }
+}
