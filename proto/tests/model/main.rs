@@ -2,6 +2,7 @@
 
 mod earlier_messages;
 mod lead;
+mod levels;
 mod limits;
 mod order_of_queues;
 mod people;

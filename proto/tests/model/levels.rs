@@ -1,0 +1,227 @@
+//! The level of each kind of change. These are released, so none of them may ever change.
+
+mod reference;
+
+use jam_proto::level::{FeatureLevel, needed};
+use jam_proto::wire::log::v1 as log;
+use log::log_entry::Op;
+
+fn any<T: Default>() -> T {
+    T::default()
+}
+
+/// `None` is the change without a kind.
+fn check<K>(op: impl Fn(Option<K>) -> Op, level: u32, kinds: impl IntoIterator<Item = Option<K>>) {
+    for op in kinds.into_iter().map(op) {
+        assert_eq!(needed(&op), FeatureLevel(level), "{op:?}");
+    }
+}
+
+fn library(kind: Option<log::library_change::Kind>) -> Op {
+    Op::Library(log::LibraryChange { kind, ..any() }.into())
+}
+
+fn playlists(kind: Option<log::playlist_change::Kind>) -> Op {
+    Op::Playlists(log::PlaylistChange { kind, ..any() }.into())
+}
+
+#[test]
+fn levels_of_library_changes() {
+    use log::library_change::Kind;
+    check(
+        library,
+        11,
+        [
+            None,
+            Some(Kind::SetSource(any())),
+            Some(Kind::IndexFiles(any())),
+            Some(Kind::SetCopy(any())),
+            Some(Kind::EvictCopies(any())),
+            Some(Kind::KeepUpload(any())),
+            Some(Kind::RemoveItems(any())),
+            Some(Kind::KeepEpisode(any())),
+            Some(Kind::RemoveEpisodes(any())),
+            Some(Kind::SetPosition(any())),
+            Some(Kind::ResumeEntry(any())),
+            Some(Kind::Configure(any())),
+            Some(Kind::QueueItem(any())),
+            Some(Kind::Refill(any())),
+            Some(Kind::PickSong(any())),
+            Some(Kind::StoreMixes(any())),
+            Some(Kind::SetFeatures(any())),
+            Some(Kind::ChangeRoom(any())),
+            Some(Kind::CreateAppPassword(any())),
+            Some(Kind::RevokeAppPassword(any())),
+            Some(Kind::SetRegions(any())),
+            Some(Kind::SetLyrics(any())),
+        ],
+    );
+    check(
+        library,
+        12,
+        [
+            Some(Kind::SetDeferred(any())),
+            Some(Kind::OpenSources(any())),
+            Some(Kind::Folder(any())),
+            Some(Kind::RegroupItems(any())),
+            Some(Kind::ChangeOrder(any())),
+        ],
+    );
+    check(library, 13, [Some(Kind::ChangeParty(any()))]);
+}
+
+#[test]
+fn levels_of_folder_changes() {
+    use log::folder_change::Kind;
+    let op = |kind| library(Some(log::library_change::Kind::Folder(log::FolderChange { kind })));
+    check(
+        op,
+        12,
+        [
+            None,
+            Some(Kind::Claim(any())),
+            Some(Kind::Drop(any())),
+            Some(Kind::Retire(any())),
+            Some(Kind::VerifyCopy(any())),
+            Some(Kind::UnrestrictMoved(any())),
+            Some(Kind::ClearDropped(any())),
+        ],
+    );
+}
+
+#[test]
+fn levels_of_order_changes() {
+    use log::change_order::Kind;
+    let op = |kind| {
+        library(Some(log::library_change::Kind::ChangeOrder(log::ChangeOrder { kind, ..any() })))
+    };
+    check(
+        op,
+        12,
+        [
+            None,
+            Some(Kind::StartList(any())),
+            Some(Kind::RequestSongs(any())),
+            Some(Kind::Fill(any())),
+            Some(Kind::Play(any())),
+            Some(Kind::Remove(any())),
+            Some(Kind::Move(any())),
+            Some(Kind::Next(any())),
+            Some(Kind::Upvote(any())),
+            Some(Kind::WithdrawUpvote(any())),
+            Some(Kind::RemoveGroup(any())),
+            Some(Kind::Shuffle(any())),
+            Some(Kind::UndoClear(any())),
+            Some(Kind::WithdrawVote(any())),
+            Some(Kind::EndList(any())),
+            Some(Kind::Restore(any())),
+        ],
+    );
+    let start = |arrangement| {
+        Some(Kind::StartList(log::StartList {
+            plan: Some(log::ListPlan { arrangement, ..any() }),
+            ..any()
+        }))
+    };
+    check(op, 12, [start(None)]);
+    check(op, 13, [start(Some(any()))]);
+}
+
+#[test]
+fn levels_of_party_changes() {
+    use log::change_party::Kind;
+    let op = |kind| {
+        library(Some(log::library_change::Kind::ChangeParty(log::ChangeParty { kind, ..any() })))
+    };
+    check(
+        op,
+        13,
+        [
+            None,
+            Some(Kind::LastSong(any())),
+            Some(Kind::Wish(any())),
+            Some(Kind::RemoveWishes(any())),
+        ],
+    );
+}
+
+#[test]
+fn levels_of_playlist_changes() {
+    use log::playlist_change::Kind;
+    check(
+        playlists,
+        11,
+        [
+            None,
+            Some(Kind::Create(any())),
+            Some(Kind::Configure(any())),
+            Some(Kind::SavePlayQueue(any())),
+            Some(Kind::Delete(any())),
+            Some(Kind::Add(any())),
+            Some(Kind::Remove(any())),
+            Some(Kind::Move(any())),
+            Some(Kind::Like(any())),
+            Some(Kind::Mirror(any())),
+        ],
+    );
+    check(playlists, 12, [Some(Kind::Rate(any())), Some(Kind::ImportRatings(any()))]);
+    check(playlists, 13, [Some(Kind::Social(any()))]);
+}
+
+#[test]
+fn levels_of_social_changes() {
+    use log::social_change::Kind;
+    let op = |kind| playlists(Some(log::playlist_change::Kind::Social(log::SocialChange { kind })));
+    check(
+        op,
+        13,
+        [
+            None,
+            Some(Kind::MarkRead(any())),
+            Some(Kind::Invite(any())),
+            Some(Kind::Answer(any())),
+            Some(Kind::Restrict(any())),
+        ],
+    );
+}
+
+#[test]
+fn levels_of_speaker_changes() {
+    use log::speakers_change::Kind;
+    let op = |kind| Op::Speakers(log::SpeakersChange { kind, ..any() }.into());
+    check(
+        op,
+        11,
+        [
+            None,
+            Some(Kind::OpenRoom(any())),
+            Some(Kind::Attach(any())),
+            Some(Kind::Detach(any())),
+            Some(Kind::Send(any())),
+            Some(Kind::Take(any())),
+            Some(Kind::Adjust(any())),
+            Some(Kind::SetCap(any())),
+            Some(Kind::Drop(any())),
+            Some(Kind::Rewind(any())),
+        ],
+    );
+}
+
+#[test]
+fn levels_of_play_changes() {
+    use log::plays_change::Kind;
+    let op = |kind| Op::Plays(log::PlaysChange { kind, ..any() }.into());
+    check(
+        op,
+        11,
+        [
+            None,
+            Some(Kind::Record(any())),
+            Some(Kind::Privacy(any())),
+            Some(Kind::Fold(any())),
+            Some(Kind::Describe(any())),
+            Some(Kind::Report(any())),
+            Some(Kind::SetLease(any())),
+        ],
+    );
+}
