@@ -6,19 +6,16 @@
 
 mod answers;
 mod commands;
-mod deferred;
 mod derived;
-mod evenings;
 mod eviction;
+mod features;
 mod library;
 mod lifetimes;
 mod lost;
 mod machines;
 mod nodes;
 mod opening;
-mod orders;
 mod outage;
-mod parties;
 mod people;
 mod playlists;
 mod plays;
@@ -33,7 +30,6 @@ mod tracks;
 mod uses;
 pub mod weight;
 mod wire;
-mod wishes;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -60,6 +56,7 @@ use crate::wire::log::v1 as log;
 use crate::wire::v1::Track;
 pub use answers::Answer;
 use answers::Answers;
+use features::{evenings, parties, wishes};
 use lifetimes::Lifetimes;
 use log::log_entry::Op;
 pub use nodes::VACANT;

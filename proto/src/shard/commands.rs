@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::orders::Act;
+use super::features::orders::Act;
 use super::sessions::Admission;
 use super::{Applied, Outcome, Shard, Times, weight};
 use crate::author::Author;

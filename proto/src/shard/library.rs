@@ -2,13 +2,7 @@
 
 mod access;
 mod albums;
-mod availability;
 mod copies;
-mod episodes;
-pub(super) mod lyrics;
-mod mixes;
-mod positions;
-mod queueing;
 mod sources;
 mod uploads;
 
@@ -139,7 +133,7 @@ impl Shard {
         }
     }
 
-    fn expect_space_for(&self, items: usize) -> Result<(), Rejection> {
+    pub(super) fn expect_space_for(&self, items: usize) -> Result<(), Rejection> {
         let has_ids = u32::try_from(self.library.last_item as usize + items).is_ok();
         if has_ids && self.library.item_count() + items <= ITEMS_MAX {
             return Ok(());
@@ -149,12 +143,12 @@ impl Shard {
         Err(Rejection::other(ErrorCode::Limit, message))
     }
 
-    fn next_item_id(&mut self) -> ItemId {
+    pub(super) fn next_item_id(&mut self) -> ItemId {
         self.library.last_item += 1;
         ItemId(self.library.last_item)
     }
 
-    fn put_item(&mut self, item: Item) {
+    pub(super) fn put_item(&mut self, item: Item) {
         let id = item.id;
         self.keeping_pins(id, |library| library.put(id, Some(item)));
     }

@@ -22,6 +22,10 @@ impl Shard {
         &self.people
     }
 
+    pub(super) fn is_guest(&self, id: PersonId) -> bool {
+        self.people.get(id).is_some_and(|person| person.kind == Kind::Guest)
+    }
+
     /// The key that a node signs tokens with. A node that was replaced has none: its disk may be in other hands.
     pub fn key_of(&self, node: u64) -> Option<PublicKey> {
         self.people.key(node).filter(|_| !self.is_superseded(node))

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use super::Shard;
 use crate::author::Author;
-use crate::command::Command;
+use crate::command::{Command, Rejection};
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::people::{Kind, Person};
@@ -144,5 +144,16 @@ impl Shard {
 
     fn person(&self, id: Option<PersonId>) -> Result<Option<&Person>, Denial> {
         id.map(|id| self.people.get(id).ok_or(Denial::LoggedOut)).transpose()
+    }
+
+    pub(super) fn expect_role(
+        &self,
+        code: &RoomCode,
+        by: &Author,
+        needed: Role,
+    ) -> Result<(), Rejection> {
+        self.may_enter(by.id(), code)?;
+        let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
+        if self.role(by, room)? < needed { Err(Denial::NeedsRole(needed).into()) } else { Ok(()) }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::library::lyrics::keeping_lyrics;
+use super::features::lyrics::keeping_lyrics;
 use super::{Applied, Outcome, Shard, derived};
 use crate::convert::{self, Malformed};
 use crate::event::Song;

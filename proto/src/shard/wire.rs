@@ -126,14 +126,14 @@ impl Shard {
             snapshot.machines.iter().try_for_each(|it| shard.set_machine(it).map(drop))?;
         }
         if shard.level >= FeatureLevel::DAILY {
-            shard.evenings = super::evenings::Evenings::from_wire(&snapshot.evenings)?;
-            shard.wishes = super::wishes::WishLists::from_wire(&snapshot.wishes);
+            shard.evenings = super::features::evenings::Evenings::from_wire(&snapshot.evenings)?;
+            shard.wishes = super::features::wishes::WishLists::from_wire(&snapshot.wishes);
         }
         for track in &snapshot.deferred {
             shard.deferred.insert(TrackId::from_wire(track)?);
         }
         if shard.has_parties() {
-            shard.parties = super::parties::Parties::from_wire(&snapshot.parties)?;
+            shard.parties = super::features::parties::Parties::from_wire(&snapshot.parties)?;
         }
         for lost in &snapshot.lost {
             shard.lost.insert(TrackId::from_wire(lost)?);

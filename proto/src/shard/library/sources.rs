@@ -180,12 +180,12 @@ impl Shard {
         Ok(())
     }
 
-    pub(super) fn expect_source(&self, id: u32) -> Result<(SourceId, Source), Rejection> {
+    pub(in crate::shard) fn expect_source(&self, id: u32) -> Result<(SourceId, Source), Rejection> {
         let source = self.library.source(SourceId(id)).ok_or(Malformed::Missing("the source"))?;
         Ok((SourceId(id), source.clone()))
     }
 
-    pub(super) fn put_source(&mut self, id: SourceId, source: Source) {
+    pub(in crate::shard) fn put_source(&mut self, id: SourceId, source: Source) {
         self.library.revision += 1;
         self.library.sources.insert(id, source);
     }

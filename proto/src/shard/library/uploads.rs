@@ -51,7 +51,11 @@ impl Shard {
     }
 
     /// Uploads without a login have no recorded uploader, so anybody without a login may share those.
-    pub(super) fn expect_uploader(&self, sender: &Sender, track: TrackId) -> Result<(), Rejection> {
+    pub(in crate::shard) fn expect_uploader(
+        &self,
+        sender: &Sender,
+        track: TrackId,
+    ) -> Result<(), Rejection> {
         let is_own = match sender.author.id().and_then(|id| self.people.get(id)) {
             Some(person) => person.uploads.contains(&track),
             None => {

@@ -1,5 +1,6 @@
 //! Regions and explicit songs: who sets the rules, and how they reach viewers and queues.
 
+use super::orders::Act;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -10,7 +11,6 @@ use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::library::{ItemId, Limits, Regions, Scope, Selection, Source, Viewer};
 use crate::people::Kind;
 use crate::shard::answers::{Answer, Sender};
-use crate::shard::orders::Act;
 use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 
@@ -40,7 +40,7 @@ impl Shard {
     }
 
     /// A guest has the region of the room, or else that of its owner. Outside of rooms, an operator needs none.
-    pub(super) fn limits(
+    pub(in crate::shard) fn limits(
         &self,
         person: Option<PersonId>,
         operates: bool,
@@ -60,7 +60,7 @@ impl Shard {
     }
 
     /// What anybody's accepted request may have: all sources, within the room's own rules.
-    pub(in crate::shard) fn request_viewer(&self, code: &RoomCode) -> Viewer {
+    pub(super) fn request_viewer(&self, code: &RoomCode) -> Viewer {
         let limits = self.room_limits(Some(code));
         Viewer { person: None, scope: Scope { limits, ..self.own_scope(None, true) } }
     }
@@ -92,11 +92,7 @@ impl Shard {
     }
 
     /// A track is available if one of its items is. Hidden items count only if it has no others.
-    pub(in crate::shard) fn restriction_on(
-        &self,
-        id: TrackId,
-        limits: &Limits,
-    ) -> Option<Rejection> {
+    pub(super) fn restriction_on(&self, id: TrackId, limits: &Limits) -> Option<Rejection> {
         let track = self.track(&id)?;
         let items = self.library.items_of(id);
         let restriction = match items.min_by_key(|it| (it.is_hidden, limits.on_item(it).is_some()))
@@ -133,7 +129,7 @@ impl Shard {
         }
     }
 
-    pub(super) fn set_regions(
+    pub(in crate::shard) fn set_regions(
         &mut self,
         set: &log::SetRegions,
         sender: &Sender,

@@ -4,8 +4,6 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
-use super::Shard;
-use super::answers::Answer;
 use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -13,6 +11,8 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{RoomCode, check_text};
 use crate::rules::Role;
+use crate::shard::Shard;
+use crate::shard::answers::Answer;
 use crate::wire::log::v1::{StoredWish, StoredWishList};
 
 const TEXT_BYTES_MAX: usize = 200;
@@ -27,7 +27,7 @@ const ALL_WISHES_MAX: usize = 20_000;
 
 /// By host. An empty list stays, so that no id is used twice, and counts as one wish.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct WishLists(OrdMap<String, Arc<StoredWishList>>);
+pub(in crate::shard) struct WishLists(OrdMap<String, Arc<StoredWishList>>);
 
 impl Shard {
     /// A host's wish list, oldest first.

@@ -52,7 +52,7 @@ impl Shard {
     }
 
     /// Answers with the item's id.
-    pub(super) fn keep_episode(
+    pub(in crate::shard) fn keep_episode(
         &mut self,
         keep: &log::KeepUpload,
         sender: &Sender,
@@ -91,7 +91,11 @@ impl Shard {
     }
 
     /// Items that are not the sender's episodes are left alone. Answers with the number of the others.
-    pub(super) fn remove_episodes(&mut self, remove: &log::RemoveItems, sender: &Sender) -> Answer {
+    pub(in crate::shard) fn remove_episodes(
+        &mut self,
+        remove: &log::RemoveItems,
+        sender: &Sender,
+    ) -> Answer {
         let mut removed = 0u64;
         for id in remove.items.iter().copied().map(ItemId) {
             if self.library.item(id).is_some_and(|item| item.is_episode_of(&sender.author)) {
@@ -103,7 +107,7 @@ impl Shard {
     }
 
     /// A person is forgotten.
-    pub(super) fn forget_episodes(&mut self, person: &Author) {
+    pub(in crate::shard) fn forget_episodes(&mut self, person: &Author) {
         self.episodes_of(person).into_iter().for_each(|id| self.release_episode(id));
         self.library.positions.forget(person);
     }

@@ -56,7 +56,7 @@ impl Shard {
     }
 
     /// Drops all waiting picks but `kept`. A radio does not know those that came back from the history while they were deferred.
-    pub(in crate::shard) fn drop_picks(
+    pub(in crate::shard::features) fn drop_picks(
         &mut self,
         code: &RoomCode,
         kept: Option<EntryId>,

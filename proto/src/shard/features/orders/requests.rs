@@ -21,7 +21,7 @@ pub(in crate::shard) type Added = Result<(Vec<Event>, EntryId), Rejection>;
 
 impl Shard {
     /// The caller has checked the right to add it.
-    pub(in crate::shard) fn request_song(
+    pub(in crate::shard::features) fn request_song(
         &mut self,
         song: &Arc<Song>,
         item: Option<ItemId>,
@@ -122,7 +122,7 @@ impl Shard {
     }
 
     /// Ends a list or an album after its songs that are queued. Its author may do that, or a DJ.
-    pub(in crate::shard) fn stop_adding(
+    pub(in crate::shard::features) fn stop_adding(
         &mut self,
         cursor: u64,
         act: Act<'_>,

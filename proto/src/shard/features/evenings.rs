@@ -7,10 +7,8 @@ mod recap;
 mod set_list;
 mod table;
 
-pub(super) use self::table::Evenings;
-use super::answers::{Answer, Sender};
+pub(in crate::shard) use self::table::Evenings;
 use super::orders::Act;
-use super::{Applied, Shard, Times};
 use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
@@ -18,6 +16,8 @@ use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{RoomCode, check_user_name};
 use crate::rules::Role;
+use crate::shard::answers::{Answer, Sender};
+use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 use log::change_party::Kind;
 
@@ -40,7 +40,7 @@ impl Shard {
     }
 
     /// Everything that could put a song behind the last one asks this.
-    pub(super) fn expect_requests_open(&self, code: &RoomCode) -> Result<(), Rejection> {
+    pub(in crate::shard) fn expect_requests_open(&self, code: &RoomCode) -> Result<(), Rejection> {
         if !self.are_requests_closed(code) {
             return Ok(());
         }
@@ -49,7 +49,7 @@ impl Shard {
     }
 
     /// Answers with the id of a wish, or with the number of things that have changed.
-    pub(super) fn change_party(
+    pub(in crate::shard) fn change_party(
         &mut self,
         change: &log::ChangeParty,
         sender: &Sender,

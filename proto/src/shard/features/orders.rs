@@ -15,7 +15,6 @@ mod songs;
 use std::collections::BTreeSet;
 
 use self::entries::Cause;
-use super::{Applied, Shard, Times};
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::event::{Event, EventKind, Repeat};
@@ -25,12 +24,13 @@ use crate::limits::HISTORY_ENTRIES_MAX;
 use crate::order::{Order, Row, RowId};
 use crate::room::Room;
 use crate::rules::{MemberChange, Switch};
+use crate::shard::{Applied, Shard, Times};
 use crate::time::SharedTime;
 use crate::wire::log::v1::Placement;
 
 /// Who changes which room, and when.
 #[derive(Clone, Copy)]
-pub(super) struct Act<'a> {
+pub(in crate::shard) struct Act<'a> {
     pub code: &'a RoomCode,
     pub by: &'a Author,
     pub times: Times,
@@ -68,7 +68,7 @@ impl Shard {
         self.cleared.get(code).is_some() && !self.are_requests_closed(code)
     }
 
-    pub(super) fn has_lists(&self) -> bool {
+    pub(in crate::shard) fn has_lists(&self) -> bool {
         self.level >= FeatureLevel::LISTS
     }
 
@@ -111,7 +111,12 @@ impl Shard {
     }
 
     /// Follows an event that does not come from the order, just before it is appended.
-    pub(super) fn follow_event(&mut self, code: &RoomCode, kind: &EventKind, times: Times) {
+    pub(in crate::shard) fn follow_event(
+        &mut self,
+        code: &RoomCode,
+        kind: &EventKind,
+        times: Times,
+    ) {
         let Some(room) = self.stored_order(code).and(self.room(code)) else { return };
         let at = match *kind {
             EventKind::EpochBumped { floor, .. } => floor.min(times.audible),
@@ -166,7 +171,7 @@ impl Shard {
     }
 
     /// Brings the queues of the rooms that an operation has changed in step with their orders.
-    pub(super) fn settle_orders(&mut self, applied: &mut Applied, times: Times) {
+    pub(in crate::shard) fn settle_orders(&mut self, applied: &mut Applied, times: Times) {
         let mut settled = BTreeSet::new();
         let by = Author::default();
         for (code, events) in applied.events.iter_mut().rev() {

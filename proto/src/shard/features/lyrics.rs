@@ -19,7 +19,10 @@ impl Derived {
 
 impl Shard {
     /// The outcome is the track, so that every node fetches the bytes.
-    pub(super) fn set_lyrics(&mut self, set: &log::SetLyrics) -> Result<Applied, Malformed> {
+    pub(in crate::shard) fn set_lyrics(
+        &mut self,
+        set: &log::SetLyrics,
+    ) -> Result<Applied, Malformed> {
         let id = TrackId::from_wire(&set.track)?;
         let lyrics = Derived { name: set.name.clone(), id: set.blob.clone(), bytes: set.bytes };
         if !lyrics.is_lyrics() {

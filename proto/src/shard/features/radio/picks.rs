@@ -1,6 +1,5 @@
 //! Automatic songs in a queue. They stay behind all others, and the reason for each is its note.
 
-use super::Position;
 use crate::author::{AUTOPLAY, Author, RADIO};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
@@ -13,7 +12,8 @@ use crate::limits::NOTE_CHARS_MAX;
 use crate::playlists::User;
 use crate::rules::Role;
 use crate::shard::answers::{Answer, Sender};
-use crate::shard::orders::Act;
+use crate::shard::features::cursors::Position;
+use crate::shard::features::orders::Act;
 use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 
@@ -158,7 +158,11 @@ impl Shard {
     }
 
     /// Ends a room's radio, if it has one, and removes its waiting songs.
-    pub(in crate::shard) fn end_station(&mut self, code: &RoomCode, times: Times) -> Vec<Event> {
+    pub(in crate::shard::features) fn end_station(
+        &mut self,
+        code: &RoomCode,
+        times: Times,
+    ) -> Vec<Event> {
         if self.station(code).is_none() {
             return Vec::new();
         }
@@ -227,7 +231,7 @@ impl Shard {
         self.library.radio.add_skip(code, is_recorded.then(|| User::of(by)), item);
     }
 
-    pub(in crate::shard) fn station(&self, code: &RoomCode) -> Option<&Station> {
+    pub(in crate::shard::features) fn station(&self, code: &RoomCode) -> Option<&Station> {
         self.library.radio.room(code)?.station.as_ref()
     }
 

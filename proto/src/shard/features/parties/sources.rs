@@ -50,13 +50,17 @@ impl Shard {
     }
 
     /// What the automatic songs of a room must be within, whoever started them. `None`: there is no such limit.
-    pub(in crate::shard) fn party_scope(&self, code: &RoomCode) -> Option<Scope> {
+    pub(in crate::shard::features) fn party_scope(&self, code: &RoomCode) -> Option<Scope> {
         let all = self.has_guests(code).then(|| self.own_scope(None, true))?;
         Some(self.for_guests(all.clone(), code)).filter(|scope| *scope != all)
     }
 
     /// Identical files share a track, and one that is within the scope is enough.
-    pub(in crate::shard) fn is_track_outside(&self, scope: &Scope, track: TrackId) -> bool {
+    pub(in crate::shard::features) fn is_track_outside(
+        &self,
+        scope: &Scope,
+        track: TrackId,
+    ) -> bool {
         let items = self.library.items_of(track).filter(|item| !item.is_hidden);
         items.map(|item| scope.includes(item)).max() == Some(false)
     }

@@ -3,7 +3,6 @@
 //! A new node votes without them, and fetches them later. That is safe because no room queues one until a majority is confirmed to
 //! hold it, and because its file is still in its source.
 
-use super::{Outcome, Shard, Times};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
@@ -12,6 +11,7 @@ use crate::ids::TrackId;
 use crate::level::FeatureLevel;
 use crate::library::Item;
 use crate::room::Room;
+use crate::shard::{Outcome, Shard, Times};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1 as log;
 
@@ -72,7 +72,7 @@ impl Shard {
         item.source.and_then(|id| self.library.source(id)).is_some_and(|source| source.is_online)
     }
 
-    pub(super) fn set_deferred(
+    pub(in crate::shard) fn set_deferred(
         &mut self,
         set: &log::SetDeferred,
         times: Times,
@@ -108,7 +108,11 @@ impl Shard {
     }
 
     /// Going back queues a song of the history, which may have been deferred since it played.
-    pub(super) fn expect_confirmed(&self, room: &Room, kind: &EventKind) -> Result<(), Rejection> {
+    pub(in crate::shard) fn expect_confirmed(
+        &self,
+        room: &Room,
+        kind: &EventKind,
+    ) -> Result<(), Rejection> {
         let EventKind::WentBack { entry } = kind else { return Ok(()) };
         if room.entry(*entry).is_some_and(|entry| self.is_deferred(&entry.track)) {
             let message = "that song is not on a majority of the nodes yet; try again";

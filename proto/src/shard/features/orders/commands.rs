@@ -141,7 +141,7 @@ impl Shard {
     }
 
     /// Shuffles the list, or else the requests.
-    pub(super) fn shuffle(&mut self, seed: u64, mut order: Order, act: Act<'_>) -> Vec<Event> {
+    fn shuffle(&mut self, seed: u64, mut order: Order, act: Act<'_>) -> Vec<Event> {
         if order.list().is_some() {
             order.set_shuffle(seed);
             self.renew_excerpt(act.code, &mut order);
@@ -191,7 +191,7 @@ impl Shard {
     }
 
     /// Also returns how many requests came back.
-    pub(in crate::shard) fn undo_clear(
+    pub(in crate::shard::features) fn undo_clear(
         &mut self,
         mut order: Order,
         act: Act<'_>,

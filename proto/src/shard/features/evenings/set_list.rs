@@ -46,7 +46,11 @@ impl Shard {
     }
 
     /// Adds the songs that begin between the room's last event and `until`. It can be repeated.
-    pub(in crate::shard) fn extend_set_list(&mut self, code: &RoomCode, until: SharedTime) {
+    pub(in crate::shard::features) fn extend_set_list(
+        &mut self,
+        code: &RoomCode,
+        until: SharedTime,
+    ) {
         let Some(room) = self.room(code).filter(|_| self.level >= FeatureLevel::DAILY) else {
             return;
         };

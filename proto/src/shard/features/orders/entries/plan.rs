@@ -9,7 +9,7 @@ use crate::library::{Cursor, ItemId};
 use crate::order::{Order, Row, RowId};
 use crate::room::Room;
 use crate::shard::Shard;
-use crate::shard::orders::songs::Readiness;
+use crate::shard::features::orders::songs::Readiness;
 use crate::time::Flicks;
 
 /// The queue that a room should have behind its current song.

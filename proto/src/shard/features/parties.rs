@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::OrdMap;
 
-use super::{Applied, Shard, Times};
 use crate::convert::{Malformed, instant};
 use crate::event::{Entry, Event, EventKind};
 use crate::ids::{EntryId, PersonId, Revision, RoomCode};
@@ -16,12 +15,13 @@ use crate::library::SourceId;
 use crate::people::Kind;
 use crate::room::Room;
 use crate::rules::MemberChange;
+use crate::shard::{Applied, Shard, Times};
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
 /// Empty below [`FeatureLevel::HOUSEHOLD`].
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Parties(OrdMap<RoomCode, Party>);
+pub(in crate::shard) struct Parties(OrdMap<RoomCode, Party>);
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Party {
@@ -43,16 +43,12 @@ struct Arrival {
 }
 
 impl Shard {
-    pub(super) fn has_parties(&self) -> bool {
+    pub(in crate::shard) fn has_parties(&self) -> bool {
         self.level >= FeatureLevel::HOUSEHOLD
     }
 
-    pub(super) fn is_guest(&self, id: PersonId) -> bool {
-        self.people.get(id).is_some_and(|person| person.kind == Kind::Guest)
-    }
-
     /// When the level rises. It is not known when earlier guests came, so they count as arriving now.
-    pub(super) fn begin_parties(&mut self, times: Times, applied: &mut Applied) {
+    pub(in crate::shard) fn begin_parties(&mut self, times: Times, applied: &mut Applied) {
         for (code, room) in self.rooms.clone() {
             for id in room.members().into_iter().filter_map(|(member, _)| member.id()) {
                 self.record_arrival(&code, id, times.without_lead().effective_in(&room));
@@ -73,7 +69,7 @@ impl Shard {
     }
 
     /// Follows an event that the room has just applied.
-    pub(super) fn follow_party(&mut self, code: &RoomCode, event: &Event) {
+    pub(in crate::shard) fn follow_party(&mut self, code: &RoomCode, event: &Event) {
         let left = match &event.kind {
             _ if !self.has_parties() => None,
             EventKind::MemberChanged { person, change: MemberChange::Role(_) } => {

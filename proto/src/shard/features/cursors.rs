@@ -1,11 +1,10 @@
 //! Items become queue entries: by a person's choice, or from a room's cursor.
 
-mod picks;
-
 use std::sync::Arc;
 
 use imbl::OrdSet;
 
+use super::orders::Act;
 use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
@@ -17,14 +16,13 @@ use crate::library::{Cursor, ItemId, RoomLibrary, Viewer};
 use crate::room::Room;
 use crate::rules::{Role, Switch};
 use crate::shard::answers::{Answer, Sender};
-use crate::shard::orders::Act;
 use crate::shard::{Applied, Shard, Times};
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
 /// Where in the queue a song goes.
 #[derive(Clone, Copy)]
-enum Position {
+pub(super) enum Position {
     Next,
     /// `None`: at the end.
     Before(Option<EntryId>),
@@ -33,7 +31,7 @@ enum Position {
 impl Shard {
     /// Answers with the room's revision and the new entry. Rights are checked first: a refusal with [`ErrorCode::NotCopied`] means
     /// that it is worth making the copy.
-    pub(super) fn queue_item(
+    pub(in crate::shard) fn queue_item(
         &mut self,
         queue: &log::QueueItem,
         sender: &Sender,
@@ -111,7 +109,7 @@ impl Shard {
     }
 
     /// Answers with the new entry, if there is one.
-    pub(super) fn refill(
+    pub(in crate::shard) fn refill(
         &mut self,
         refill: &log::Refill,
         times: Times,
@@ -216,7 +214,12 @@ impl Shard {
     }
 
     /// Removes the room's background and its waiting entries.
-    fn end_background(&mut self, code: &RoomCode, by: &Author, times: Times) -> Vec<Event> {
+    pub(super) fn end_background(
+        &mut self,
+        code: &RoomCode,
+        by: &Author,
+        times: Times,
+    ) -> Vec<Event> {
         let cursor = self.cursors_of(code).iter().find(|cursor| cursor.plan.background);
         let Some((cursor, room)) = cursor.zip(self.room(code)) else { return Vec::new() };
         let waiting: Vec<_> = cursor
@@ -239,23 +242,12 @@ impl Shard {
         });
     }
 
-    pub(in crate::shard) fn cursors_of(&self, code: &RoomCode) -> &[Cursor] {
+    pub(super) fn cursors_of(&self, code: &RoomCode) -> &[Cursor] {
         self.library.room(code).map_or(&[], |room| &room.cursors)
     }
 
-    pub(in crate::shard) fn expect_role(
-        &self,
-        code: &RoomCode,
-        by: &Author,
-        needed: Role,
-    ) -> Result<(), Rejection> {
-        self.may_enter(by.id(), code)?;
-        let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
-        if self.role(by, room)? < needed { Err(Denial::NeedsRole(needed).into()) } else { Ok(()) }
-    }
-
     /// The room, if its rules let a person add a song.
-    pub(in crate::shard) fn expect_enqueue(
+    pub(super) fn expect_enqueue(
         &self,
         code: &RoomCode,
         by: &Author,
@@ -275,11 +267,7 @@ impl Shard {
         song.ok_or(Rejection::TrackGone(track))
     }
 
-    pub(in crate::shard) fn item_song(
-        &self,
-        viewer: &Viewer,
-        id: ItemId,
-    ) -> Result<Arc<Song>, Rejection> {
+    pub(super) fn item_song(&self, viewer: &Viewer, id: ItemId) -> Result<Arc<Song>, Rejection> {
         let item = self.item_for(viewer, id)?;
         let song = item.current_track().and_then(|track| self.song(&track, ""));
         let not_copied = || {
@@ -291,7 +279,7 @@ impl Shard {
         Ok(item.retagged(song.ok_or_else(not_copied)?))
     }
 
-    fn enqueue(
+    pub(super) fn enqueue(
         &mut self,
         code: &RoomCode,
         song: Arc<Song>,

@@ -40,7 +40,7 @@ impl Shard {
         .collect()
     }
 
-    pub(super) fn set_position(
+    pub(in crate::shard) fn set_position(
         &mut self,
         set: &log::SetPosition,
         sender: &Sender,
@@ -118,7 +118,7 @@ impl Shard {
     }
 
     /// Makes a queued entry start where `by` or the person who added it has stopped, whichever was later.
-    pub(in crate::shard) fn return_to_position(
+    pub(super) fn return_to_position(
         &mut self,
         code: &RoomCode,
         id: EntryId,
@@ -140,7 +140,7 @@ impl Shard {
     }
 
     /// Makes a new entry start at the position of the person who added it: now if it is current, else when its turn comes.
-    pub(in crate::shard) fn start_at_position(
+    pub(super) fn start_at_position(
         &mut self,
         code: &RoomCode,
         entry: EntryId,
@@ -160,7 +160,7 @@ impl Shard {
         self.resume(by, id, times).map(|(_, event)| event)
     }
 
-    pub(super) fn resume_entry(
+    pub(in crate::shard) fn resume_entry(
         &mut self,
         resume: &log::ResumeEntry,
         times: Times,

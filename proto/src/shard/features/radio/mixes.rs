@@ -15,7 +15,7 @@ const MIXES_OF_A_KIND_MAX: usize = 6;
 
 impl Shard {
     /// If two nodes make the mixes of a period at once, the first wins, and both answer with those.
-    pub(super) fn store_mixes(
+    pub(in crate::shard) fn store_mixes(
         &mut self,
         store: &log::StoreMixes,
         sender: &Sender,
@@ -39,7 +39,7 @@ impl Shard {
     }
 
     /// The songs of one of a viewer's mixes that they can still play.
-    pub(super) fn mix_members(&self, viewer: &Viewer, id: u64) -> Vec<Member<'_>> {
+    pub(in crate::shard) fn mix_members(&self, viewer: &Viewer, id: u64) -> Vec<Member<'_>> {
         let ids = self.library.radio.mix(viewer, id).into_iter().flat_map(|mix| &mix.items);
         ids.filter_map(|id| self.item_for(viewer, ItemId(*id)).ok())
             .filter(|item| self.state_of(item) != ItemState::Missing)
@@ -48,7 +48,10 @@ impl Shard {
     }
 
     /// Features belong to items, so they outlast the copy.
-    pub(super) fn set_features(&mut self, set: &log::SetFeatures) -> Result<Answer, Rejection> {
+    pub(in crate::shard) fn set_features(
+        &mut self,
+        set: &log::SetFeatures,
+    ) -> Result<Answer, Rejection> {
         let track = TrackId::from_wire(&set.track).map_err(Malformed::from)?;
         for id in self.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
             self.library.radio.features.insert(id, set.features);

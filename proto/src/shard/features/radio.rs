@@ -1,0 +1,4 @@
+//! Recommendations: radios, autoplay, mixes and audio features.
+
+mod mixes;
+mod picks;
