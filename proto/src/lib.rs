@@ -81,6 +81,7 @@ pub mod convert;
 pub mod denial;
 pub mod error_code;
 pub mod event;
+mod feature_level;
 pub mod ids;
 pub mod level;
 pub mod library;

@@ -9,6 +9,7 @@ mod commands;
 mod derived;
 mod eviction;
 mod features;
+pub(crate) mod levels;
 mod library;
 mod lifetimes;
 mod lost;
@@ -41,7 +42,7 @@ use crate::command::Reply;
 use crate::convert::{Malformed, within_range};
 use crate::event::{Event, EventKind, Song};
 use crate::ids::{ContentHash, Origin, RoomCode, SessionId, TrackId};
-use crate::level::{self, FeatureLevel};
+use crate::level::FeatureLevel;
 use crate::library::Library;
 use crate::order::Orders;
 use crate::people::{Denial, People};
@@ -168,14 +169,14 @@ impl Shard {
     /// shard on every node.
     ///
     /// An entry that is malformed at a known feature level (only a bug could have proposed it) does nothing, on every
-    /// node. The caller stops at an entry above the level of its build: see [`level::check_entry`].
+    /// node. The caller stops at an entry above the level of its build: see [`crate::level::check_entry`].
     pub fn apply(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
         let sources =
             matches!(entry.op, Some(Op::Library(_))).then(|| self.library.sources.clone());
         let stated = FeatureLevel(entry.level);
         let applied = match &entry.op {
-            Some(op) if level::needed(op) > stated => Err(Malformed::Contradiction("its level")),
+            Some(op) if levels::needed(op) > stated => Err(Malformed::Contradiction("its level")),
             Some(Op::RaiseLevel(raise)) => Ok(self.raise_level(raise, times)),
             Some(_) if stated > self.level => Err(Malformed::Contradiction("its level")),
             Some(Op::HoldLevel(hold)) => {

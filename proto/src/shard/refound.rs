@@ -1,8 +1,8 @@
 //! The state with which a new cluster goes on from a backup of another one.
 
-use super::Shard;
+use super::{Shard, levels};
 use crate::convert::Malformed;
-use crate::level::{self, FeatureLevel};
+use crate::level::FeatureLevel;
 use crate::people::{Actor, Kind};
 use crate::wire::log::v1 as log;
 use log::log_entry::Op;
@@ -64,7 +64,7 @@ impl Shard {
     }
 
     fn apply_own(&mut self, op: Op) {
-        let level = level::needed(&op).0;
+        let level = levels::needed(&op).0;
         self.apply(self.epoch.term, &log::LogEntry { op: Some(op), level, ..Default::default() });
     }
 }

@@ -1,0 +1,60 @@
+//! The list of feature levels. It is apart from [`crate::level`], which depends on the state machine that uses this list.
+
+use std::fmt;
+
+/// A set of operations, fields and rules. Each level includes those below it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct FeatureLevel(pub u32);
+
+impl FeatureLevel {
+    /// Of the first release, which stated no level.
+    pub const FIRST: Self = Self(0);
+    /// Guards against strangers, lost disks and cut lines: checked clock epochs, time marks, origins of sessions, the
+    /// latest holder of a place, holders of a track, lost tracks.
+    pub const GUARDED: Self = Self(1);
+    /// Bounds on what clients make the state hold: the weight of all rooms, the length of tags; snapshots that hold a
+    /// track's tags once.
+    pub const BOUNDED: Self = Self(2);
+    /// Nodes have a door of their own: the membership has two addresses of a node, and they may change.
+    pub const DOORS: Self = Self(2);
+    /// A command is about what its sender heard, also where it takes effect later: a pause stops whatever plays by then, and
+    /// a skip of what was skipped says so.
+    pub const HEARD: Self = Self(3);
+    /// What songs are called: the artist of an album, which tells albums of one name apart, and a title that is given with
+    /// an entry.
+    pub const NAMED: Self = Self(4);
+    /// The order of a queue: it may repeat, be shuffled, and be left for an entry further on.
+    pub const ORDERED: Self = Self(5);
+    /// Accounts, guests, devices and invites.
+    pub const PEOPLE: Self = Self(6);
+    /// Rooms have members, settings, votes and notes, and they end. People have quotas.
+    pub const RULES: Self = Self(7);
+    /// Nodes can be added to a cluster, and removed from it.
+    pub const MEMBERS: Self = Self(8);
+    /// An operator can hold the level where it is.
+    pub const HOLD: Self = Self(9);
+    /// The id of a new node tells its place.
+    pub const PLACED: Self = Self(9);
+    /// Guests can register and can be evicted when idle. Invites have a wall-clock end, and end with any ban or when an
+    /// unverified maker may no longer invite. A room counts as used when somebody joins it or it stops being personal.
+    pub const GUESTS: Self = Self(10);
+    /// The library and the cursors of rooms; playlists, likes, plays and the devices that sound.
+    pub const LIBRARY: Self = Self(11);
+    /// Rooms play requests and then a whole list; upvotes; a skip by vote needs two votes among several people.
+    pub const LISTS: Self = Self(12);
+    /// Machines that come and go, folders that move, limits on what guests see; regrouped albums, ratings and imported counts.
+    pub const HOUSEHOLD: Self = Self(12);
+    /// Followers and inboxes; wish lists, the last song and recaps; approved devices and OpenID Connect identities.
+    pub const DAILY: Self = Self(13);
+    /// Rooms resume where an outage stopped them. Requests outlast their authors, and their removal can be undone. Spoken songs
+    /// start at their saved position however they become current.
+    pub const RESUME: Self = Self(14);
+    /// The highest that this build knows.
+    pub const CURRENT: Self = Self(14);
+}
+
+impl fmt::Display for FeatureLevel {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(out)
+    }
+}

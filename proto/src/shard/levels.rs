@@ -1,0 +1,143 @@
+//! The feature level that each log operation needs.
+//!
+//! No match here ends in a wildcard, so that a new operation or kind does not compile until it has a level. If it got an old level
+//! by default, old nodes would skip what new nodes apply.
+
+use crate::command_info::CommandInfo;
+use crate::level::FeatureLevel;
+use crate::wire::log::v1 as log;
+use log::log_entry::Op;
+
+/// The level that an operation needs, by itself and by the fields that are set in it.
+pub fn needed(op: &Op) -> FeatureLevel {
+    match op {
+        Op::RaiseLevel(raise) => FeatureLevel(raise.level),
+        Op::TimeMark(_) | Op::MarkLost(_) => FeatureLevel::GUARDED,
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::OpenSources(_))) =>
+        {
+            FeatureLevel::HOUSEHOLD
+        }
+        Op::EndOutage(_) => FeatureLevel::RESUME,
+        Op::ClockEpoch(epoch) if epoch.stopped_at.is_some() => FeatureLevel::RESUME,
+        Op::People(change) => needed_for_people(change),
+        Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::SetDeferred(_))) =>
+        {
+            FeatureLevel::HOUSEHOLD
+        }
+        Op::Library(change) if starts_arranged_list(change) => FeatureLevel::DAILY,
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::ChangeParty(_))) =>
+        {
+            FeatureLevel::DAILY
+        }
+        Op::AddNode(add) if add.is_edge => FeatureLevel::LIBRARY,
+        Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::ChangeOrder(_))) =>
+        {
+            FeatureLevel::LISTS
+        }
+        Op::Playlists(change)
+            if matches!(change.kind, Some(log::playlist_change::Kind::Social(_))) =>
+        {
+            FeatureLevel::DAILY
+        }
+        Op::Playlists(change) if is_rating(change) => FeatureLevel::HOUSEHOLD,
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::RegroupItems(_))) =>
+        {
+            FeatureLevel::HOUSEHOLD
+        }
+        Op::Library(change)
+            if matches!(change.kind, Some(log::library_change::Kind::Folder(_))) =>
+        {
+            FeatureLevel::HOUSEHOLD
+        }
+        Op::Library(_) | Op::Playlists(_) | Op::Speakers(_) | Op::Plays(_) => FeatureLevel::LIBRARY,
+        Op::SetSetting(_) => FeatureLevel::LIBRARY,
+        Op::SetMachine(_) => FeatureLevel::HOUSEHOLD,
+        Op::HoldLevel(_) => FeatureLevel::HOLD,
+        Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
+        Op::Command(command) => needed_by(command),
+        Op::RegisterTrack(register) if has_album_artist(register) => FeatureLevel::NAMED,
+        Op::OpenSession(open) if !open.origin.is_empty() => FeatureLevel::GUARDED,
+        Op::RegisterTrack(register) if !register.holders.is_empty() => FeatureLevel::GUARDED,
+        Op::OpenSession(_)
+        | Op::RegisterTrack(_)
+        | Op::ForgetTrack(_)
+        | Op::ClockEpoch(_)
+        | Op::PauseUnheard(_)
+        | Op::ReplaceNode(_)
+        | Op::SetDerived(_) => FeatureLevel::FIRST,
+    }
+}
+
+fn needed_by(command: &log::RoomCommand) -> FeatureLevel {
+    // Every field is named, so that a new one does not compile until it has a level.
+    let log::RoomCommand { session: _, number: _, room: _, command, device, private } = command;
+    let levels = [
+        CommandInfo::of_message(command.as_ref()).map(|info| info.level),
+        (!device.is_empty()).then_some(FeatureLevel::PEOPLE),
+        private.then_some(FeatureLevel::RULES),
+    ];
+    levels.into_iter().flatten().max().unwrap_or(FeatureLevel::FIRST)
+}
+
+fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
+    use log::people_change::Kind;
+    let log::PeopleChange {
+        device: _,
+        admin: _,
+        kind,
+        expires_unix,
+        idle_guests,
+        now_unix,
+        hosting,
+    } = change;
+    let is_after_reset = matches!(kind, Some(Kind::LogIn(admit)) if admit.password.is_empty());
+    let by_kind = match kind {
+        None
+        | Some(
+            Kind::Register(_)
+            | Kind::Enter(_)
+            | Kind::LogIn(_)
+            | Kind::Recover(_)
+            | Kind::Refresh(_)
+            | Kind::Accept(_)
+            | Kind::EndDevice(_)
+            | Kind::EndAllDevices(_)
+            | Kind::SetPassword(_)
+            | Kind::Rename(_)
+            | Kind::Forget(_)
+            | Kind::ForgetUnverified(_)
+            | Kind::Invite(_)
+            | Kind::Withdraw(_)
+            | Kind::SetKey(_)
+            | Kind::Uploaded(_),
+        ) => FeatureLevel::PEOPLE,
+        Some(Kind::IdentityLogIn(_) | Kind::Link(_) | Kind::Unlink(_)) => FeatureLevel::DAILY,
+    };
+    if *now_unix != 0 || hosting.is_some() || is_after_reset {
+        return by_kind.max(FeatureLevel::HOUSEHOLD);
+    }
+    let has_fields = *expires_unix != 0 || !idle_guests.is_empty();
+    if has_fields { by_kind.max(FeatureLevel::GUESTS) } else { by_kind }
+}
+
+fn is_rating(change: &log::PlaylistChange) -> bool {
+    use log::playlist_change::Kind;
+    matches!(change.kind, Some(Kind::Rate(_) | Kind::ImportRatings(_)))
+}
+
+fn starts_arranged_list(change: &log::LibraryChange) -> bool {
+    let Some(log::library_change::Kind::ChangeOrder(order)) = &change.kind else { return false };
+    let Some(log::change_order::Kind::StartList(start)) = &order.kind else { return false };
+    start.plan.as_ref().is_some_and(|plan| plan.arrangement.is_some())
+}
+
+fn has_album_artist(register: &log::RegisterTrack) -> bool {
+    register.track.as_ref().is_some_and(|track| !track.album_artist.is_empty())
+}
