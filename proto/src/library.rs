@@ -23,12 +23,13 @@ use std::sync::Arc;
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
-pub(crate) use self::cursor::shuffle_rank;
 pub use self::cursor::{Cursor, Member, RoomLibrary, in_play_order};
+pub(crate) use self::cursor::{RoomLibraries, shuffle_rank};
 pub use self::ids::{Group, GroupKind, ItemId, PlaylistId, Selection, SourceId};
 pub use self::item::{Item, ItemState};
 pub(crate) use self::limits::Limits;
 pub use self::positions::Positions;
+pub(crate) use self::regions::AccountRegions;
 pub use self::regions::Regions;
 pub use self::viewer::{Scope, Viewer};
 use crate::author::Author;
@@ -61,9 +62,9 @@ pub struct Library {
     pub(crate) item_aliases: OrdMap<ItemId, ItemId>,
     group_aliases: OrdMap<u64, u64>,
     pub(crate) copy_budget_bytes: Option<u64>,
-    pub(crate) rooms: OrdMap<RoomCode, RoomLibrary>,
+    pub(crate) rooms: RoomLibraries,
     pub(crate) radio: radio::Radio,
-    pub(crate) account_regions: OrdMap<PersonId, Regions>,
+    pub(crate) account_regions: AccountRegions,
     pub(crate) revision: u64,
     /// One set for each [`GroupKind`].
     groups: [OrdSet<(u64, ItemId)>; 3],
@@ -206,12 +207,12 @@ impl Library {
 
     /// The accounts that have a region.
     pub fn account_regions(&self) -> impl Iterator<Item = (PersonId, &Regions)> {
-        self.account_regions.iter().map(|(id, region)| (*id, region))
+        self.account_regions.iter()
     }
 
     /// The cursors of all rooms.
     pub fn cursors(&self) -> impl Iterator<Item = (&RoomCode, &Cursor)> {
-        self.rooms.iter().flat_map(|(code, room)| room.cursors.iter().map(move |it| (code, it)))
+        self.rooms.cursors()
     }
 
     pub(crate) fn uploads_of(&self, uploader: &Author) -> Vec<ItemId> {

@@ -32,6 +32,7 @@ pub use crate::rules::Role;
 use crate::settings::{Cap, Settings};
 use crate::time::SharedTime;
 pub use app_passwords::AppPassword;
+pub(crate) use app_passwords::AppPasswords;
 pub use change::{Actor, Change, NewDevice, Purpose, Request};
 pub use identities::{Identity, IdentityRequest};
 pub use invite_table::Invite;
@@ -47,7 +48,7 @@ pub struct People {
     terms: OrdMap<InviteId, invites::Terms>,
     keys: OrdMap<u64, PublicKey>,
     forgotten: u64,
-    app_passwords: app_passwords::AppPasswords,
+    pub(crate) app_passwords: AppPasswords,
     /// When each guest last got a token, in seconds since 1970.
     guest_dates: OrdMap<PersonId, i64>,
     joined_hosts: OrdMap<PersonId, joined_hosts::JoinedHost>,

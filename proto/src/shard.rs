@@ -7,6 +7,7 @@
 mod answers;
 mod commands;
 mod derived;
+mod dispatch;
 mod eviction;
 mod features;
 pub(crate) mod levels;
@@ -44,7 +45,6 @@ use crate::event::{Event, EventKind, Song};
 use crate::ids::{ContentHash, Origin, RoomCode, SessionId, TrackId};
 use crate::level::FeatureLevel;
 use crate::library::Library;
-use crate::order::Orders;
 use crate::people::{Denial, People};
 use crate::playlists::Playlists;
 use crate::plays::Plays;
@@ -57,7 +57,7 @@ use crate::wire::log::v1 as log;
 use crate::wire::v1::Track;
 pub use answers::Answer;
 use answers::Answers;
-use features::{evenings, parties, wishes};
+use features::Features;
 use lifetimes::Lifetimes;
 use log::log_entry::Op;
 pub use nodes::VACANT;
@@ -86,15 +86,8 @@ pub struct Shard {
     holdings: Holdings,
     sessions: Sessions,
     people: People,
-    parties: parties::Parties,
-    evenings: evenings::Evenings,
-    wishes: wishes::WishLists,
     library: Library,
-    orders: Orders,
-    /// Each room's order as it was before its last clear.
-    cleared: Orders,
-    /// The requests that were removed from each room lately.
-    removed: Orders,
+    features: Features,
     answers: Answers,
     playlists: Playlists,
     speakers: Speakers,
@@ -108,8 +101,6 @@ pub struct Shard {
     uses: Uses,
     /// Committed tracks whose bytes no member has any more.
     lost: OrdSet<TrackId>,
-    /// Committed tracks that may be on no majority of the voters.
-    deferred: OrdSet<TrackId>,
     /// By place: the node that has it now, or [`VACANT`].
     replacements: BTreeMap<u64, u64>,
     /// Above all ids given to replacements; 0: none was given.

@@ -5,14 +5,19 @@
 
 use std::sync::Arc;
 
-use imbl::OrdSet;
+use imbl::{OrdMap, OrdSet};
 
 use super::{Item, Regions};
 use crate::author::Author;
-use crate::ids::EntryId;
+use crate::convert::Malformed;
+use crate::ids::{EntryId, RoomCode};
 use crate::room::Room;
 use crate::time::{Flicks, SharedTime};
-use crate::wire::log::v1::CursorPlan;
+use crate::wire::log::v1::{self as log, CursorPlan};
+
+/// What each room takes from the library. A room with the defaults has no entry.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct RoomLibraries(OrdMap<RoomCode, RoomLibrary>);
 
 /// What a room takes from the library.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -53,6 +58,78 @@ pub struct Member<'a> {
     pub key: u64,
     /// The song.
     pub item: &'a Arc<Item>,
+}
+
+impl RoomLibraries {
+    pub fn get(&self, code: &RoomCode) -> Option<&RoomLibrary> {
+        self.0.get(code)
+    }
+
+    pub fn cursors(&self) -> impl Iterator<Item = (&RoomCode, &Cursor)> {
+        self.0.iter().flat_map(|(code, room)| room.cursors.iter().map(move |it| (code, it)))
+    }
+
+    pub fn edit(&mut self, code: &RoomCode, edit: impl FnOnce(&mut RoomLibrary)) {
+        let mut room = self.0.remove(code).unwrap_or_default();
+        edit(&mut room);
+        if room != RoomLibrary::default() {
+            self.0.insert(code.clone(), room);
+        }
+    }
+
+    pub fn remove(&mut self, code: &RoomCode) {
+        self.0.remove(code);
+    }
+
+    /// Replaces the cursor with the same id. One that has ended is dropped, unless it is the background.
+    pub fn put_cursor(&mut self, code: &RoomCode, cursor: Cursor) {
+        self.edit(code, |room| {
+            if let Some(old) = room.cursors.iter_mut().find(|old| old.id == cursor.id) {
+                *old = cursor;
+            }
+            room.cursors.retain(|cursor| !cursor.has_ended || cursor.plan.background);
+        });
+    }
+
+    /// Gives a person's cursors their new name, or drops them if the person is forgotten.
+    pub fn rename(&mut self, was: &Author, now: &Author) {
+        let own = self.cursors().filter(|(_, cursor)| cursor.by == *was);
+        for code in own.map(|(code, _)| code.clone()).collect::<Vec<RoomCode>>() {
+            self.edit(&code, |room| {
+                room.cursors.retain(|cursor| cursor.by != *was || !now.is_forgotten());
+                room.cursors
+                    .iter_mut()
+                    .filter(|it| it.by == *was)
+                    .for_each(|it| it.by = now.clone());
+            });
+        }
+    }
+
+    pub fn to_wire(&self) -> Vec<log::StoredRoomLibrary> {
+        let stored = |(code, room): (&RoomCode, &RoomLibrary)| log::StoredRoomLibrary {
+            room: code.to_string(),
+            guests_search: room.guests_search,
+            exclude_explicit: room.excludes_explicit,
+            region: room.region.to_wire(),
+            cursors: room.cursors.iter().map(Cursor::to_wire).collect(),
+        };
+        self.0.iter().map(stored).collect()
+    }
+
+    pub fn from_wire(stored: &[log::StoredRoomLibrary]) -> Result<Self, Malformed> {
+        let mut rooms = Self::default();
+        for room in stored {
+            let cursors = room.cursors.iter().map(Cursor::from_wire).collect::<Result<_, _>>()?;
+            let read = RoomLibrary {
+                guests_search: room.guests_search,
+                excludes_explicit: room.exclude_explicit,
+                region: Regions::from_wire(&room.region),
+                cursors,
+            };
+            rooms.0.insert(RoomCode::parse(&room.room)?, read);
+        }
+        Ok(rooms)
+    }
 }
 
 impl Cursor {
@@ -109,4 +186,29 @@ pub(crate) fn shuffle_rank(seed: u64, key: u64) -> u64 {
     let state = (state ^ (state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let state = (state ^ (state >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     state ^ (state >> 31)
+}
+
+impl Cursor {
+    fn to_wire(&self) -> log::StoredCursor {
+        log::StoredCursor {
+            id: self.id.0,
+            plan: Some(self.plan.clone()),
+            by_id: self.by.id_to_wire(),
+            by: self.by.to_string(),
+            taken: self.taken.iter().copied().collect(),
+            entries: self.entries.iter().map(|entry| entry.0).collect(),
+            ended: self.has_ended,
+        }
+    }
+
+    fn from_wire(wire: &log::StoredCursor) -> Result<Self, Malformed> {
+        Ok(Self {
+            id: EntryId(wire.id),
+            plan: wire.plan.clone().ok_or(Malformed::Missing("the plan of a cursor"))?,
+            by: Author::from_wire(&wire.by_id, &wire.by)?,
+            taken: wire.taken.iter().copied().collect(),
+            entries: wire.entries.iter().copied().map(EntryId).collect(),
+            has_ended: wire.ended,
+        })
+    }
 }

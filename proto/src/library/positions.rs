@@ -80,11 +80,11 @@ impl Positions {
         }
     }
 
-    pub(super) fn to_wire(&self) -> Vec<StoredPosition> {
+    pub(crate) fn to_wire(&self) -> Vec<StoredPosition> {
         self.all.values().cloned().collect()
     }
 
-    pub(super) fn from_wire(stored: &[StoredPosition]) -> Result<Self, Malformed> {
+    pub(crate) fn from_wire(stored: &[StoredPosition]) -> Result<Self, Malformed> {
         let mut positions = Self::default();
         for it in stored {
             positions.insert(Author::from_wire(&it.person_id, &it.person)?, it.clone());

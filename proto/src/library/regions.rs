@@ -4,8 +4,13 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
+use imbl::OrdMap;
+
 use crate::command::Rejection;
+use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
+use crate::ids::PersonId;
+use crate::wire::log::v1 as log;
 
 const NAME_BYTES_MAX: usize = 16;
 /// Every country fits.
@@ -64,5 +69,45 @@ impl Regions {
 impl fmt::Display for Regions {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(&self.0.replace(',', ", "))
+    }
+}
+
+/// The region of each account that has one.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct AccountRegions(OrdMap<PersonId, Regions>);
+
+impl AccountRegions {
+    /// Empty for an account without a region, and without a login.
+    pub fn of(&self, account: Option<PersonId>) -> Regions {
+        account.and_then(|id| self.0.get(&id)).cloned().unwrap_or_default()
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (PersonId, &Regions)> {
+        self.0.iter().map(|(id, region)| (*id, region))
+    }
+
+    /// The empty set removes the account's region.
+    pub fn set(&mut self, account: PersonId, region: Regions) {
+        if region.is_empty() {
+            self.0.remove(&account);
+        } else {
+            self.0.insert(account, region);
+        }
+    }
+
+    pub fn to_wire(&self) -> Vec<log::AccountRegion> {
+        let stored = |(id, region): (PersonId, &Regions)| log::AccountRegion {
+            account: id.to_wire(),
+            region: region.to_wire(),
+        };
+        self.iter().map(stored).collect()
+    }
+
+    pub fn from_wire(stored: &[log::AccountRegion]) -> Result<Self, Malformed> {
+        let mut regions = Self::default();
+        for log::AccountRegion { account, region } in stored {
+            regions.0.insert(PersonId::from_wire(account)?, Regions::from_wire(region));
+        }
+        Ok(regions)
     }
 }

@@ -1,32 +1,22 @@
-//! The library in snapshots.
+//! The library in snapshots. The features that are stored in it write and read their own fields: see `shard/features.rs`.
 
 use std::collections::BTreeSet;
 
 use prost::Message;
 
-use super::radio::Radio;
-use super::{Cursor, Item, ItemId, Library, Regions, RoomLibrary, Source, SourceId};
+use super::{Item, ItemId, Library, Regions, Source, SourceId};
 use crate::author::Author;
 use crate::convert::{Malformed, instant};
-use crate::ids::{EntryId, PersonId, RoomCode, TrackId};
+use crate::ids::{PersonId, TrackId};
 use crate::wire::log::v1 as log;
 
 impl Library {
     pub(crate) fn to_wire(&self) -> log::LibrarySnapshot {
         let item_alias =
             |(from, to): (&ItemId, &ItemId)| log::Alias { from: from.0.into(), to: to.0.into() };
-        let room = |(code, room): (&RoomCode, &RoomLibrary)| log::StoredRoomLibrary {
-            room: code.to_string(),
-            guests_search: room.guests_search,
-            exclude_explicit: room.excludes_explicit,
-            region: room.region.to_wire(),
-            cursors: room.cursors.iter().map(Cursor::to_wire).collect(),
-        };
         log::LibrarySnapshot {
             sources: self.all_sources().map(|(id, source)| source.to_wire(id)).collect(),
             items: self.items().map(|item| item.to_wire()).collect(),
-            radio: self.radio.to_wire(),
-            positions: self.positions.to_wire(),
             last_item: self.last_item,
             last_source: self.last_source,
             item_aliases: self.item_aliases.iter().map(item_alias).collect(),
@@ -36,14 +26,6 @@ impl Library {
                 .map(|(&from, &to)| log::Alias { from, to })
                 .collect(),
             copy_budget_bytes: self.copy_budget_bytes,
-            rooms: self.rooms.iter().map(room).collect(),
-            account_regions: self
-                .account_regions()
-                .map(|(id, region)| log::AccountRegion {
-                    account: id.to_wire(),
-                    region: region.to_wire(),
-                })
-                .collect(),
             revision: self.revision,
             ..Default::default()
         }
@@ -51,25 +33,18 @@ impl Library {
 
     pub(crate) fn from_wire(wire: &log::LibrarySnapshot) -> Result<Self, Malformed> {
         let mut library = Self {
-            positions: super::Positions::from_wire(&wire.positions)?,
             last_item: wire.last_item,
             last_source: wire.last_source,
             group_aliases: wire.group_aliases.iter().map(|alias| (alias.from, alias.to)).collect(),
             copy_budget_bytes: wire.copy_budget_bytes,
             ..Self::default()
         };
-        for log::AccountRegion { account, region } in &wire.account_regions {
-            library
-                .account_regions
-                .insert(PersonId::from_wire(account)?, Regions::from_wire(region));
-        }
         for source in &wire.sources {
             library.sources.insert(SourceId(source.id), Source::from_wire(source)?);
         }
         for item in &wire.items {
             library.put(ItemId(item.id), Some(Item::from_wire(item)?));
         }
-        library.radio = Radio::from_wire(wire.radio.as_ref())?;
         for alias in &wire.item_aliases {
             let [from, to] = [alias.from, alias.to].map(|id| ItemId(id as u32));
             let mut chain =
@@ -78,16 +53,6 @@ impl Library {
                 return Err(Malformed::Contradiction("the aliases of items form a cycle"));
             }
             library.item_aliases.insert(from, to);
-        }
-        for room in &wire.rooms {
-            let cursors = room.cursors.iter().map(Cursor::from_wire).collect::<Result<_, _>>()?;
-            let read = RoomLibrary {
-                guests_search: room.guests_search,
-                excludes_explicit: room.exclude_explicit,
-                region: Regions::from_wire(&room.region),
-                cursors,
-            };
-            library.rooms.insert(RoomCode::parse(&room.room)?, read);
         }
         Ok(Self { revision: wire.revision, ..library })
     }
@@ -174,31 +139,6 @@ impl Item {
                 .then(|| Author::from_wire(&wire.uploader_id, &wire.uploader))
                 .transpose()?,
             details: wire.details.clone(),
-        })
-    }
-}
-
-impl Cursor {
-    fn to_wire(&self) -> log::StoredCursor {
-        log::StoredCursor {
-            id: self.id.0,
-            plan: Some(self.plan.clone()),
-            by_id: self.by.id_to_wire(),
-            by: self.by.to_string(),
-            taken: self.taken.iter().copied().collect(),
-            entries: self.entries.iter().map(|entry| entry.0).collect(),
-            ended: self.has_ended,
-        }
-    }
-
-    fn from_wire(wire: &log::StoredCursor) -> Result<Self, Malformed> {
-        Ok(Self {
-            id: EntryId(wire.id),
-            plan: wire.plan.clone().ok_or(Malformed::Missing("the plan of a cursor"))?,
-            by: Author::from_wire(&wire.by_id, &wire.by)?,
-            taken: wire.taken.iter().copied().collect(),
-            entries: wire.entries.iter().copied().map(EntryId).collect(),
-            has_ended: wire.ended,
         })
     }
 }

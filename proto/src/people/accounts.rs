@@ -166,7 +166,6 @@ impl Applying<'_> {
 
     pub(super) fn remove(&mut self, id: PersonId) {
         let Some(person) = self.state.take(id) else { return };
-        self.state.app_passwords.remove_all(id);
         self.state.guest_dates.remove(&id);
         self.state.joined_hosts.remove(&id);
         self.state.identities.remove(id);

@@ -32,7 +32,7 @@ pub struct AppPassword {
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct AppPasswords {
+pub(crate) struct AppPasswords {
     /// No list is empty.
     by_person: OrdMap<PersonId, Vec<AppPassword>>,
     owners: OrdMap<DeviceId, PersonId>,

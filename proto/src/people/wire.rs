@@ -1,7 +1,6 @@
-//! People in snapshots.
+//! People in snapshots. Their app passwords are a feature of the shard, which writes and reads them.
 
 use super::People;
-use super::app_passwords::AppPasswords;
 use super::change::Purpose;
 use super::identities::Identities;
 use super::invite_table::Invite;
@@ -44,13 +43,12 @@ impl People {
             invites: invites.collect(),
             keys: keys.collect(),
             forgotten: self.forgotten,
-            app_passwords: self.app_passwords.to_wire(),
+            app_passwords: Vec::new(),
         }
     }
 
     pub(crate) fn from_wire(wire: &log::People) -> Result<Self, Malformed> {
-        let app_passwords = AppPasswords::from_wire(&wire.app_passwords)?;
-        let mut people = Self { forgotten: wire.forgotten, app_passwords, ..Self::default() };
+        let mut people = Self { forgotten: wire.forgotten, ..Self::default() };
         for person in &wire.people {
             let person = Person::from_wire(person)?;
             if people.get(person.id).is_some()

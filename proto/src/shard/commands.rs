@@ -128,7 +128,7 @@ impl Shard {
             kind,
         };
         // The code may be that of a room that was closed long ago.
-        self.evenings.remove(code);
+        self.features.evenings.remove(code);
         self.insert_room(Room::begin(&created).expect("a Created event begins a room"));
         let configure =
             |setting: &Setting| self.append(code, EventKind::Configured(*setting), user, times);
@@ -189,7 +189,7 @@ impl Shard {
             if self.has_lists() && judged.is_some() {
                 self.remember_cleared(act);
             }
-            self.edit_room_library(code, |room| room.cursors.clear());
+            self.library.rooms.edit(code, |room| room.cursors.clear());
         }
         let Some(kind) = judged else { return Ok(Vec::new()) };
         self.expect_within_limits(code, &kind, user)?;

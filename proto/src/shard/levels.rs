@@ -3,6 +3,7 @@
 //! No match here ends in a wildcard, so that a new operation or kind does not compile until it has a level. If it got an old level
 //! by default, old nodes would skip what new nodes apply.
 
+use super::dispatch;
 use crate::command_info::CommandInfo;
 use crate::level::FeatureLevel;
 use crate::wire::log::v1 as log;
@@ -12,59 +13,25 @@ use log::log_entry::Op;
 pub fn needed(op: &Op) -> FeatureLevel {
     match op {
         Op::RaiseLevel(raise) => FeatureLevel(raise.level),
-        Op::TimeMark(_) | Op::MarkLost(_) => FeatureLevel::GUARDED,
-        Op::Library(change)
-            if matches!(change.kind, Some(log::library_change::Kind::OpenSources(_))) =>
-        {
-            FeatureLevel::HOUSEHOLD
-        }
+        Op::Command(command) => needed_by(command),
+        Op::People(change) => needed_for_people(change),
+        Op::Library(change) => dispatch::level(change),
+        Op::Playlists(change) => needed_for_playlists(change),
+        Op::Speakers(change) => needed_for_speakers(change),
+        Op::Plays(change) => needed_for_plays(change),
         Op::EndOutage(_) => FeatureLevel::RESUME,
         Op::ClockEpoch(epoch) if epoch.stopped_at.is_some() => FeatureLevel::RESUME,
-        Op::People(change) => needed_for_people(change),
-        Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
-        Op::Library(change)
-            if matches!(change.kind, Some(log::library_change::Kind::SetDeferred(_))) =>
-        {
-            FeatureLevel::HOUSEHOLD
-        }
-        Op::Library(change) if starts_arranged_list(change) => FeatureLevel::DAILY,
-        Op::Library(change)
-            if matches!(change.kind, Some(log::library_change::Kind::ChangeParty(_))) =>
-        {
-            FeatureLevel::DAILY
-        }
-        Op::AddNode(add) if add.is_edge => FeatureLevel::LIBRARY,
-        Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
-        Op::Library(change)
-            if matches!(change.kind, Some(log::library_change::Kind::ChangeOrder(_))) =>
-        {
-            FeatureLevel::LISTS
-        }
-        Op::Playlists(change)
-            if matches!(change.kind, Some(log::playlist_change::Kind::Social(_))) =>
-        {
-            FeatureLevel::DAILY
-        }
-        Op::Playlists(change) if is_rating(change) => FeatureLevel::HOUSEHOLD,
-        Op::Library(change)
-            if matches!(change.kind, Some(log::library_change::Kind::RegroupItems(_))) =>
-        {
-            FeatureLevel::HOUSEHOLD
-        }
-        Op::Library(change)
-            if matches!(change.kind, Some(log::library_change::Kind::Folder(_))) =>
-        {
-            FeatureLevel::HOUSEHOLD
-        }
-        Op::Library(_) | Op::Playlists(_) | Op::Speakers(_) | Op::Plays(_) => FeatureLevel::LIBRARY,
-        Op::SetSetting(_) => FeatureLevel::LIBRARY,
         Op::SetMachine(_) => FeatureLevel::HOUSEHOLD,
+        Op::SetSetting(_) => FeatureLevel::LIBRARY,
+        Op::AddNode(add) if add.is_edge => FeatureLevel::LIBRARY,
         Op::HoldLevel(_) => FeatureLevel::HOLD,
+        Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
+        Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
-        Op::Command(command) => needed_by(command),
         Op::RegisterTrack(register) if has_album_artist(register) => FeatureLevel::NAMED,
         Op::OpenSession(open) if !open.origin.is_empty() => FeatureLevel::GUARDED,
         Op::RegisterTrack(register) if !register.holders.is_empty() => FeatureLevel::GUARDED,
+        Op::TimeMark(_) | Op::MarkLost(_) => FeatureLevel::GUARDED,
         Op::OpenSession(_)
         | Op::RegisterTrack(_)
         | Op::ForgetTrack(_)
@@ -127,15 +94,66 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
     if has_fields { by_kind.max(FeatureLevel::GUESTS) } else { by_kind }
 }
 
-fn is_rating(change: &log::PlaylistChange) -> bool {
+fn needed_for_playlists(change: &log::PlaylistChange) -> FeatureLevel {
     use log::playlist_change::Kind;
-    matches!(change.kind, Some(Kind::Rate(_) | Kind::ImportRatings(_)))
+    match &change.kind {
+        None
+        | Some(
+            Kind::Create(_)
+            | Kind::Configure(_)
+            | Kind::SavePlayQueue(_)
+            | Kind::Delete(_)
+            | Kind::Add(_)
+            | Kind::Remove(_)
+            | Kind::Move(_)
+            | Kind::Like(_)
+            | Kind::Mirror(_),
+        ) => FeatureLevel::LIBRARY,
+        Some(Kind::Rate(_) | Kind::ImportRatings(_)) => FeatureLevel::HOUSEHOLD,
+        Some(Kind::Social(social)) => needed_for_social(social),
+    }
 }
 
-fn starts_arranged_list(change: &log::LibraryChange) -> bool {
-    let Some(log::library_change::Kind::ChangeOrder(order)) = &change.kind else { return false };
-    let Some(log::change_order::Kind::StartList(start)) = &order.kind else { return false };
-    start.plan.as_ref().is_some_and(|plan| plan.arrangement.is_some())
+fn needed_for_social(change: &log::SocialChange) -> FeatureLevel {
+    use log::social_change::Kind;
+    match change.kind {
+        None | Some(Kind::MarkRead(_) | Kind::Invite(_) | Kind::Answer(_) | Kind::Restrict(_)) => {
+            FeatureLevel::DAILY
+        }
+    }
+}
+
+fn needed_for_speakers(change: &log::SpeakersChange) -> FeatureLevel {
+    use log::speakers_change::Kind;
+    match change.kind {
+        None
+        | Some(
+            Kind::OpenRoom(_)
+            | Kind::Attach(_)
+            | Kind::Detach(_)
+            | Kind::Send(_)
+            | Kind::Take(_)
+            | Kind::Adjust(_)
+            | Kind::SetCap(_)
+            | Kind::Drop(_)
+            | Kind::Rewind(_),
+        ) => FeatureLevel::LIBRARY,
+    }
+}
+
+fn needed_for_plays(change: &log::PlaysChange) -> FeatureLevel {
+    use log::plays_change::Kind;
+    match change.kind {
+        None
+        | Some(
+            Kind::Record(_)
+            | Kind::Privacy(_)
+            | Kind::Fold(_)
+            | Kind::Describe(_)
+            | Kind::Report(_)
+            | Kind::SetLease(_),
+        ) => FeatureLevel::LIBRARY,
+    }
 }
 
 fn has_album_artist(register: &log::RegisterTrack) -> bool {

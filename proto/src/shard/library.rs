@@ -6,17 +6,76 @@ mod copies;
 mod sources;
 mod uploads;
 
-use super::answers::{Answer, key_of};
-use super::{Applied, Outcome, Shard, Times};
-use crate::author::{Author, User};
+use super::answers::key_of;
+use super::features::Proposal;
+use super::{Applied, Shard};
+use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
-use crate::ids::RoomCode;
+use crate::level::FeatureLevel;
 use crate::library::{ITEMS_MAX, Item, ItemId, Library};
-use crate::order::Orders;
 use crate::wire::log::v1 as log;
-use log::library_change::Kind;
+
+/// A change of the library itself.
+#[derive(Clone, Copy)]
+pub(super) enum Change<'a> {
+    SetSource(&'a log::SetSource),
+    Folder(&'a log::FolderChange),
+    IndexFiles(&'a log::IndexFiles),
+    Configure(&'a log::ConfigureLibrary),
+    RegroupItems(&'a log::RegroupItems),
+    SetCopy(&'a log::SetCopy),
+    EvictCopies(&'a log::EvictCopies),
+    KeepUpload(&'a log::KeepUpload),
+    RemoveItems(&'a log::RemoveItems),
+    /// A `LibraryChange` without a kind.
+    Missing,
+}
+
+impl Change<'_> {
+    pub fn level(self) -> FeatureLevel {
+        use log::folder_change::Kind;
+        match self {
+            Self::SetSource(_)
+            | Self::IndexFiles(_)
+            | Self::Configure(_)
+            | Self::SetCopy(_)
+            | Self::EvictCopies(_)
+            | Self::KeepUpload(_)
+            | Self::RemoveItems(_)
+            | Self::Missing => FeatureLevel::LIBRARY,
+            Self::RegroupItems(_) => FeatureLevel::HOUSEHOLD,
+            Self::Folder(folder) => match folder.kind {
+                None
+                | Some(
+                    Kind::Claim(_)
+                    | Kind::Drop(_)
+                    | Kind::Retire(_)
+                    | Kind::VerifyCopy(_)
+                    | Kind::UnrestrictMoved(_)
+                    | Kind::ClearDropped(_),
+                ) => FeatureLevel::HOUSEHOLD,
+            },
+        }
+    }
+
+    pub fn apply(self, shard: &mut Shard, proposal: Proposal<'_>) -> Applied {
+        let times = proposal.times;
+        proposal.answer_once(shard, |shard, sender, applied| match self {
+            Self::SetSource(set) => shard.set_source(set),
+            Self::Folder(change) => shard.change_folder(change, sender, times, applied),
+            Self::IndexFiles(batch) => shard.index_files(batch),
+            Self::Configure(configure) => shard.configure_library(configure, sender),
+            Self::RegroupItems(batch) => shard.regroup_items(batch),
+            Self::SetCopy(copy) => shard.set_copy(copy, times),
+            Self::EvictCopies(evict) => Ok(shard.evict_copies(evict, times, applied)),
+            Self::KeepUpload(keep) => shard.keep_upload(keep, sender),
+            Self::RemoveItems(remove) => shard.remove_items(remove, sender),
+            Self::Missing => Err(Malformed::Missing("the change").into()),
+        })
+    }
+}
 
 impl Shard {
     /// The catalog.
@@ -24,68 +83,8 @@ impl Shard {
         &self.library
     }
 
-    pub(super) fn change_library(&mut self, change: &log::LibraryChange, times: Times) -> Applied {
-        if let Some(Kind::SetDeferred(set)) = &change.kind {
-            return Applied::only(self.set_deferred(set, times).unwrap_or(Outcome::Nothing));
-        }
-        if let Some(Kind::SetLyrics(set)) = &change.kind {
-            return self.set_lyrics(set).unwrap_or_else(|_| Applied::only(Outcome::Nothing));
-        }
-        let mut applied =
-            self.answer_once(change.caller.as_ref(), times, |shard, sender, applied| match change
-                .kind
-                .as_ref()
-                .ok_or(Malformed::Missing("the change"))?
-            {
-                Kind::SetSource(set) => shard.set_source(set),
-                Kind::Folder(change) => shard.change_folder(change, sender, times, applied),
-                Kind::IndexFiles(batch) => shard.index_files(batch),
-                Kind::Configure(configure) => shard.configure_library(configure, sender),
-                Kind::SetRegions(set) => shard.set_regions(set, sender, times, applied),
-                Kind::RegroupItems(batch) => shard.regroup_items(batch),
-                Kind::SetLyrics(_) | Kind::SetDeferred(_) => unreachable!("it is applied above"),
-                Kind::SetCopy(copy) => shard.set_copy(copy, times),
-                Kind::EvictCopies(evict) => Ok(shard.evict_copies(evict, times, applied)),
-                Kind::KeepUpload(keep) => shard.keep_upload(keep, sender),
-                Kind::RemoveItems(remove) => shard.remove_items(remove, sender),
-                Kind::CreateAppPassword(new) => {
-                    shard.people.create_app_password(sender.author.id(), new).map(Answer::of)
-                }
-                Kind::RevokeAppPassword(id) => {
-                    shard.people.revoke_app_password(sender.author.id(), *id).map(Answer::of)
-                }
-                Kind::KeepEpisode(keep) => shard.keep_episode(keep, sender),
-                Kind::RemoveEpisodes(remove) => Ok(shard.remove_episodes(remove, sender)),
-                Kind::SetPosition(set) => shard.set_position(set, sender, times),
-                Kind::ResumeEntry(resume) => shard.resume_entry(resume, times, applied),
-                Kind::QueueItem(queue) => shard.queue_item(queue, sender, times, applied),
-                Kind::Refill(refill) => shard.refill(refill, times, applied),
-                Kind::ChangeOrder(change) => shard.change_order(change, sender, times, applied),
-                Kind::ChangeParty(change) => shard.change_party(change, sender, times, applied),
-                Kind::ChangeRoom(change) => {
-                    shard.change_room_and_radio(change, sender, times, applied)
-                }
-                Kind::OpenSources(open) => shard.open_sources(open, sender, times, applied),
-                Kind::PickSong(pick) => shard.pick_song(pick, sender, times, applied),
-                Kind::StoreMixes(store) => shard.store_mixes(store, sender),
-                Kind::SetFeatures(set) => shard.set_features(set),
-            });
-        self.settle_all_picks(&mut applied, times);
-        applied
-    }
-
-    pub(super) fn write_library(&self) -> log::LibrarySnapshot {
-        let orders = self.orders.to_wire();
-        let cleared = self.cleared.to_wire();
-        let removed = self.removed.to_wire();
-        log::LibrarySnapshot { orders, cleared, removed, ..self.library.to_wire() }
-    }
-
     pub(super) fn read_library(&mut self, wire: &log::LibrarySnapshot) -> Result<(), Malformed> {
         self.library = Library::from_wire(wire)?;
-        self.orders = Orders::from_wire(&wire.orders)?;
-        self.cleared = Orders::from_wire(&wire.cleared)?;
-        self.removed = Orders::from_wire(&wire.removed)?;
         for (track, item) in self.library.copies() {
             if !self.tracks.contains_key(&track) {
                 return Err(Malformed::Missing("the track of an item"));
@@ -97,37 +96,13 @@ impl Shard {
         Ok(())
     }
 
-    /// A person has another name, or is forgotten. What they shared stays in the library, without their name.
-    pub(super) fn rename_in_library(&mut self, was: &Author, now: &Author) {
-        self.library.radio.rename(was, now);
-        let keeps_songs = self.owns_requests();
-        for orders in [&mut self.orders, &mut self.cleared, &mut self.removed] {
-            orders.rename(was, now, keeps_songs);
-        }
-        let own = self.library.cursors().filter(|(_, cursor)| cursor.by == *was);
-        for code in own.map(|(code, _)| code.clone()).collect::<Vec<RoomCode>>() {
-            self.edit_room_library(&code, |room| {
-                room.cursors.retain(|cursor| cursor.by != *was || !now.is_forgotten());
-                room.cursors
-                    .iter_mut()
-                    .filter(|it| it.by == *was)
-                    .for_each(|it| it.by = now.clone());
-            });
-        }
-        if !now.is_forgotten() {
-            return;
-        }
-        if let Some(id) = was.id() {
-            self.library.account_regions.remove(&id);
-        }
-        self.forget_episodes(was);
-        self.evenings.forget(&User::of(was));
-        self.wishes.forget(&User::of(was));
-        for id in self.library.uploads_of(&key_of(was)) {
+    /// What a forgotten person has shared stays in the library, without their name.
+    pub(super) fn forget_in_library(&mut self, person: &Author) {
+        for id in self.library.uploads_of(&key_of(person)) {
             self.edit_item(id, |item| item.uploader = None);
         }
         for (id, mut source) in self.library.sources.clone() {
-            if source.accounts.as_mut().zip(was.id()).is_some_and(|(all, id)| all.remove(&id)) {
+            if source.accounts.as_mut().zip(person.id()).is_some_and(|(all, id)| all.remove(&id)) {
                 self.library.sources.insert(id, source);
             }
         }

@@ -111,11 +111,7 @@ impl Shard {
         self.held -= weight::of(&room);
         self.count(code, &Turnover { came: Vec::new(), gone: room.usages().collect() }, aged);
         self.holdings.remove_room(&room);
-        self.library.rooms.remove(code);
-        self.orders.remove(code);
-        self.cleared.remove(code);
-        self.removed.remove(code);
-        self.library.radio.rooms.remove(code);
+        self.remove_room_from_features(code);
         self.lifetimes.close(code);
         for invite in self.people.invites_to(code) {
             self.people.end_invite(invite, aged);

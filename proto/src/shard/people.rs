@@ -242,8 +242,10 @@ impl Shard {
                 told.extend(self.close_if_abandoned(&code, times));
             }
         }
-        self.rename_in_library(&was, &now);
+        // Before the library, because episodes are found by their uploader.
+        self.rename_or_forget_in_features(&was, &now);
         if now.is_forgotten() {
+            self.forget_in_library(&was);
             self.forget_listening(&was);
             self.forget_in_playlists(&was);
         }

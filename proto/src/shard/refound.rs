@@ -58,7 +58,7 @@ impl Shard {
     }
 
     fn has_requests_of_guests(&self) -> bool {
-        let orders = self.orders.iter().chain(self.cleared.iter());
+        let orders = self.features.orders.current.iter().chain(self.features.orders.cleared.iter());
         let mut requests = orders.flat_map(|(_, order)| &order.requests);
         requests.any(|row| row.by.id().is_some_and(|id| self.is_guest(id)))
     }

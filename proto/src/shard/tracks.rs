@@ -35,7 +35,7 @@ impl Shard {
         }
         // Who registers it has its bytes.
         self.lost.remove(&id);
-        self.deferred.remove(&id);
+        self.features.deferred.remove(&id);
         let committed = self.tracks.get(&id).expect("it is there by now");
         Ok(Outcome::Track(Track::clone(committed)))
     }
@@ -52,7 +52,7 @@ impl Shard {
         }
         self.forget_copy(id);
         self.lost.remove(&id);
-        self.deferred.remove(&id);
+        self.features.deferred.remove(&id);
         self.songs.remove(&id);
         self.people.forget_track(id);
         let track = self.tracks.remove(&id);

@@ -27,7 +27,7 @@ use crate::wire::v1::{self as wire, SubmitReply};
 impl Shard {
     /// The whole state, for snapshots.
     pub fn to_wire(&self) -> log::ShardSnapshot {
-        log::ShardSnapshot {
+        let mut snapshot = log::ShardSnapshot {
             level: self.level.0,
             is_level_held: self.is_level_held,
             settings: self.settings.to_wire(),
@@ -54,20 +54,19 @@ impl Shard {
                 .unused()
                 .map(|(id, since)| log::UnusedTrack { track: id.to_wire(), since: since.0 })
                 .collect(),
-            deferred: self.deferred.iter().map(|id| id.to_wire()).collect(),
             lost: self.lost().map(|id| id.to_wire()).collect(),
             people: (self.level >= FeatureLevel::PEOPLE).then(|| self.people.to_wire()),
-            library: (self.level >= FeatureLevel::LIBRARY).then(|| self.write_library()),
-            parties: self.parties.to_wire(),
-            evenings: self.evenings.to_wire(),
-            wishes: self.wishes.to_wire(),
+            library: (self.level >= FeatureLevel::LIBRARY).then(|| self.library.to_wire()),
             answers: self.answers.to_wire(),
             playlists: (self.level >= FeatureLevel::LIBRARY).then(|| self.playlists.to_wire()),
             speakers: (self.level >= FeatureLevel::LIBRARY).then(|| self.speakers.to_wire()),
             plays: (self.level >= FeatureLevel::LIBRARY).then(|| self.plays.to_wire()),
             rooms_used: self.lifetimes.used.values().map(|used| used.0).collect(),
             closed: self.lifetimes.closed.iter().map(RoomCode::to_string).collect(),
-        }
+            ..Default::default()
+        };
+        self.write_features(&mut snapshot);
+        snapshot
     }
 
     /// From a snapshot; one that can't be is refused. The caller refuses one above the feature level of its build: see
@@ -125,16 +124,7 @@ impl Shard {
         if shard.level >= FeatureLevel::HOUSEHOLD {
             snapshot.machines.iter().try_for_each(|it| shard.set_machine(it).map(drop))?;
         }
-        if shard.level >= FeatureLevel::DAILY {
-            shard.evenings = super::features::evenings::Evenings::from_wire(&snapshot.evenings)?;
-            shard.wishes = super::features::wishes::WishLists::from_wire(&snapshot.wishes);
-        }
-        for track in &snapshot.deferred {
-            shard.deferred.insert(TrackId::from_wire(track)?);
-        }
-        if shard.has_parties() {
-            shard.parties = super::features::parties::Parties::from_wire(&snapshot.parties)?;
-        }
+        shard.read_features(snapshot)?;
         for lost in &snapshot.lost {
             shard.lost.insert(TrackId::from_wire(lost)?);
         }

@@ -4,21 +4,78 @@ use std::sync::Arc;
 
 use imbl::OrdSet;
 
+use super::export::Field;
 use super::orders::Act;
-use crate::author::Author;
+use super::{Feature, Proposal};
+use crate::author::{Author, User};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind, Song};
 use crate::ids::{EntryId, RoomCode, TrackId, check_user_name};
-use crate::library::{Cursor, ItemId, RoomLibrary, Viewer};
+use crate::level::FeatureLevel;
+use crate::library::{Cursor, ItemId, RoomLibraries, Viewer};
 use crate::room::Room;
 use crate::rules::{Role, Switch};
 use crate::shard::answers::{Answer, Sender};
 use crate::shard::{Applied, Shard, Times};
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
+
+#[derive(Clone, Copy)]
+pub(in crate::shard) enum Change<'a> {
+    Queue(&'a log::QueueItem),
+    Refill(&'a log::Refill),
+    /// Changes a room's rules for the library, or stops a cursor or a radio.
+    Configure(&'a log::ChangeRoomLibrary),
+}
+
+impl Feature for RoomLibraries {
+    type Change<'a> = Change<'a>;
+
+    const STORED_SINCE: FeatureLevel = FeatureLevel::LIBRARY;
+
+    fn level(change: Self::Change<'_>) -> FeatureLevel {
+        match change {
+            Change::Queue(_) | Change::Refill(_) | Change::Configure(_) => FeatureLevel::LIBRARY,
+        }
+    }
+
+    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
+        let times = proposal.times;
+        proposal.answer_once(shard, |shard, sender, applied| match change {
+            Change::Queue(queue) => shard.queue_item(queue, sender, times, applied),
+            Change::Refill(refill) => shard.refill(refill, times, applied),
+            Change::Configure(room) => shard.change_room_and_radio(room, sender, times, applied),
+        })
+    }
+
+    fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
+        if let Some(library) = &mut snapshot.library {
+            library.rooms = shard.library.rooms.to_wire();
+        }
+    }
+
+    fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
+        let Some(library) = &snapshot.library else { return Ok(()) };
+        shard.library.rooms = Self::from_wire(&library.rooms)?;
+        Ok(())
+    }
+
+    fn rename_or_forget(shard: &mut Shard, was: &Author, now: &Author) {
+        shard.library.rooms.rename(was, now);
+    }
+
+    fn remove_room(shard: &mut Shard, code: &RoomCode) {
+        shard.library.rooms.remove(code);
+    }
+
+    /// Cursors belong to their rooms.
+    fn export(_: &Shard, _: &User) -> Vec<Field> {
+        Vec::new()
+    }
+}
 
 /// Where in the queue a song goes.
 #[derive(Clone, Copy)]
@@ -31,7 +88,7 @@ pub(super) enum Position {
 impl Shard {
     /// Answers with the room's revision and the new entry. Rights are checked first: a refusal with [`ErrorCode::NotCopied`] means
     /// that it is worth making the copy.
-    pub(in crate::shard) fn queue_item(
+    fn queue_item(
         &mut self,
         queue: &log::QueueItem,
         sender: &Sender,
@@ -99,7 +156,7 @@ impl Shard {
             let taken = OrdSet::unit(queue.member);
             let cursor =
                 Cursor { id: entry, plan, by, taken, entries: vec![entry], has_ended: false };
-            self.edit_room_library(code, |room| room.cursors.push(cursor));
+            self.library.rooms.edit(code, |room| room.cursors.push(cursor));
         }
         self.edit_item(ItemId(queue.item), |item| item.used = times.aged);
         self.mark_used(code, times);
@@ -109,7 +166,7 @@ impl Shard {
     }
 
     /// Answers with the new entry, if there is one.
-    pub(in crate::shard) fn refill(
+    fn refill(
         &mut self,
         refill: &log::Refill,
         times: Times,
@@ -140,7 +197,7 @@ impl Shard {
             applied.events.push((code.clone(), vec![event]));
         }
         cursor.has_ended = refill.ends || cursor.taken.len() >= Cursor::TAKEN_MAX;
-        self.put_cursor(code, cursor);
+        self.library.rooms.put_cursor(code, cursor);
         Ok(answer)
     }
 
@@ -166,14 +223,14 @@ impl Shard {
             applied.events.extend((!events.is_empty()).then(|| (code.clone(), events)));
         }
         if let Some(is_on) = change.guests_search {
-            self.edit_room_library(code, |room| room.guests_search = is_on);
+            self.library.rooms.edit(code, |room| room.guests_search = is_on);
         }
         if let Some(is_on) = change.exclude_explicit {
-            self.edit_room_library(code, |room| room.excludes_explicit = is_on);
+            self.library.rooms.edit(code, |room| room.excludes_explicit = is_on);
             self.remove_unavailable(code, by, times, applied);
         }
         if let Some(cursor) = stopped {
-            self.put_cursor(code, Cursor { has_ended: true, ..cursor });
+            self.library.rooms.put_cursor(code, Cursor { has_ended: true, ..cursor });
         }
         Ok(Answer::default())
     }
@@ -188,18 +245,6 @@ impl Shard {
         let waiting = cursor.queued(room, at).filter(|(_, position)| *position > 0);
         let (first, _) = waiting.min_by_key(|(_, position)| *position)?;
         (!room.settings().is_on(Switch::FairTurns)).then_some(first)
-    }
-
-    pub(in crate::shard) fn edit_room_library(
-        &mut self,
-        code: &RoomCode,
-        edit: impl FnOnce(&mut RoomLibrary),
-    ) {
-        let mut room = self.library.rooms.remove(code).unwrap_or_default();
-        edit(&mut room);
-        if room != RoomLibrary::default() {
-            self.library.rooms.insert(code.clone(), room);
-        }
     }
 
     /// An album stays together, also when songs were added behind its first one.
@@ -226,20 +271,11 @@ impl Shard {
             .queued(room, times.effective_in(room))
             .filter(|(_, position)| *position > 0)
             .collect();
-        self.edit_room_library(code, |room| room.cursors.retain(|cursor| !cursor.plan.background));
+        self.library.rooms.edit(code, |room| room.cursors.retain(|cursor| !cursor.plan.background));
         waiting
             .into_iter()
             .map(|(entry, _)| self.append(code, EventKind::Removed { entry }, by, times))
             .collect()
-    }
-
-    fn put_cursor(&mut self, code: &RoomCode, cursor: Cursor) {
-        self.edit_room_library(code, |room| {
-            if let Some(old) = room.cursors.iter_mut().find(|old| old.id == cursor.id) {
-                *old = cursor;
-            }
-            room.cursors.retain(|cursor| !cursor.has_ended || cursor.plan.background);
-        });
     }
 
     pub(super) fn cursors_of(&self, code: &RoomCode) -> &[Cursor] {

@@ -3,6 +3,11 @@
 //! A new node votes without them, and fetches them later. That is safe because no room queues one until a majority is confirmed to
 //! hold it, and because its file is still in its source.
 
+use imbl::OrdSet;
+
+use super::export::Field;
+use super::{Feature, Proposal};
+use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
@@ -11,12 +16,56 @@ use crate::ids::TrackId;
 use crate::level::FeatureLevel;
 use crate::library::Item;
 use crate::room::Room;
-use crate::shard::{Outcome, Shard, Times};
+use crate::shard::{Applied, Outcome, Shard, Times};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1 as log;
 
 /// A copy that was just made or requested is about to be queued.
 const FRESH: Flicks = Flicks::from_secs(5);
+
+/// Committed tracks that may be on no majority of the voters.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(in crate::shard) struct DeferredTracks(OrdSet<TrackId>);
+
+impl Feature for DeferredTracks {
+    type Change<'a> = &'a log::SetDeferred;
+
+    const STORED_SINCE: FeatureLevel = FeatureLevel::FIRST;
+
+    fn level(_: Self::Change<'_>) -> FeatureLevel {
+        FeatureLevel::HOUSEHOLD
+    }
+
+    /// The caller is not checked, and the outcome is not kept for retries.
+    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
+        Applied::only(set_deferred(shard, change, proposal.times).unwrap_or(Outcome::Nothing))
+    }
+
+    fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
+        snapshot.deferred = shard.features.deferred.0.iter().map(|id| id.to_wire()).collect();
+    }
+
+    fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
+        for track in &snapshot.deferred {
+            shard.features.deferred.0.insert(TrackId::from_wire(track)?);
+        }
+        Ok(())
+    }
+
+    /// Deferred tracks name nobody.
+    fn rename_or_forget(_: &mut Shard, _: &Author, _: &Author) {}
+
+    fn export(_: &Shard, _: &User) -> Vec<Field> {
+        Vec::new()
+    }
+}
+
+impl DeferredTracks {
+    /// Returns whether the track was deferred.
+    pub fn remove(&mut self, track: &TrackId) -> bool {
+        self.0.remove(track).is_some()
+    }
+}
 
 impl Shard {
     /// Whether copies may be deferred. A song store that is the home of songs has them all.
@@ -26,12 +75,12 @@ impl Shard {
 
     /// Whether a track has to be confirmed on a majority before it can be queued.
     pub fn is_deferred(&self, track: &TrackId) -> bool {
-        self.deferred.contains(track) && self.defers_copies() && !self.is_lost(track)
+        self.features.deferred.0.contains(track) && self.defers_copies() && !self.is_lost(track)
     }
 
     /// The deferred tracks, by id.
     pub fn deferred(&self) -> impl Iterator<Item = TrackId> {
-        self.deferred.iter().copied().filter(|track| self.is_deferred(track))
+        self.features.deferred.0.iter().copied().filter(|track| self.is_deferred(track))
     }
 
     /// Whether a track is only a copy of files that can be read now, as far as the catalog knows.
@@ -57,7 +106,7 @@ impl Shard {
     /// Whether the log would defer a track at `now`.
     pub fn may_defer(&self, track: TrackId, now: SharedTime) -> bool {
         self.defers_copies()
-            && !self.deferred.contains(&track)
+            && !self.features.deferred.0.contains(&track)
             && self.is_replaceable(track)
             && self.library.items_of(track).all(|item| item.used <= self.aged(now) - FRESH)
             && !self.is_queued(track)
@@ -70,41 +119,6 @@ impl Shard {
 
     fn is_online(&self, item: &Item) -> bool {
         item.source.and_then(|id| self.library.source(id)).is_some_and(|source| source.is_online)
-    }
-
-    pub(in crate::shard) fn set_deferred(
-        &mut self,
-        set: &log::SetDeferred,
-        times: Times,
-    ) -> Result<Outcome, Malformed> {
-        let parse = |ids: &[Vec<u8>]| -> Result<Vec<_>, _> {
-            ids.iter().map(|id| TrackId::from_wire(id)).collect()
-        };
-        let defer = parse(&set.defer)?;
-        let confirm = parse(&set.confirm)?;
-        for track in defer {
-            if self.may_defer(track, times.stamp) {
-                self.deferred.insert(track);
-            }
-        }
-        for track in confirm {
-            if self.deferred.remove(&track).is_some() && set.is_requested {
-                for id in self.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
-                    self.edit_item(id, |item| item.used = times.aged);
-                }
-            }
-        }
-        let Some(track) = set.register.as_deref().filter(|_| self.defers_copies()) else {
-            return Ok(Outcome::Nothing);
-        };
-        let id = TrackId::from_wire(&track.id)?;
-        let is_confirmed = self.song(&id, "").is_some() || self.is_queued(id);
-        let register = log::RegisterTrack { track: Some(track.clone()), holders: Vec::new() };
-        let outcome = self.register(&register, times.aged)?;
-        if !is_confirmed && self.tracks.contains_key(&id) {
-            self.deferred.insert(id);
-        }
-        Ok(outcome)
     }
 
     /// Going back queues a song of the history, which may have been deferred since it played.
@@ -120,4 +134,39 @@ impl Shard {
         }
         Ok(())
     }
+}
+
+fn set_deferred(
+    shard: &mut Shard,
+    set: &log::SetDeferred,
+    times: Times,
+) -> Result<Outcome, Malformed> {
+    let parse = |ids: &[Vec<u8>]| -> Result<Vec<_>, _> {
+        ids.iter().map(|id| TrackId::from_wire(id)).collect()
+    };
+    let defer = parse(&set.defer)?;
+    let confirm = parse(&set.confirm)?;
+    for track in defer {
+        if shard.may_defer(track, times.stamp) {
+            shard.features.deferred.0.insert(track);
+        }
+    }
+    for track in confirm {
+        if shard.features.deferred.remove(&track) && set.is_requested {
+            for id in shard.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
+                shard.edit_item(id, |item| item.used = times.aged);
+            }
+        }
+    }
+    let Some(track) = set.register.as_deref().filter(|_| shard.defers_copies()) else {
+        return Ok(Outcome::Nothing);
+    };
+    let id = TrackId::from_wire(&track.id)?;
+    let is_confirmed = shard.song(&id, "").is_some() || shard.is_queued(id);
+    let register = log::RegisterTrack { track: Some(track.clone()), holders: Vec::new() };
+    let outcome = shard.register(&register, times.aged)?;
+    if !is_confirmed && shard.tracks.contains_key(&id) {
+        shard.features.deferred.0.insert(id);
+    }
+    Ok(outcome)
 }

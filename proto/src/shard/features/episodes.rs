@@ -2,22 +2,70 @@
 
 use std::sync::Arc;
 
-use crate::author::Author;
+use super::export::Field;
+use super::{Feature, Proposal};
+use crate::author::{Author, User};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::event::Event;
 use crate::ids::{EntryId, RoomCode, TrackId};
+use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, Member, Selection, Viewer};
 use crate::people::Kind;
 use crate::shard::answers::{Answer, Sender, key_of};
-use crate::shard::{Shard, Times};
+use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 
 /// Of one person.
 const EPISODES_MAX: usize = 5_000;
 /// So many episodes of a queue keep their positions in a shuffle. Each takes an event.
 const UNSHUFFLED_MAX: usize = 100;
+
+/// Episodes have no state of their own: each is a hidden item of the library.
+pub(in crate::shard) struct Episodes;
+
+#[derive(Clone, Copy)]
+pub(in crate::shard) enum Change<'a> {
+    Keep(&'a log::KeepUpload),
+    Remove(&'a log::RemoveItems),
+}
+
+impl Feature for Episodes {
+    type Change<'a> = Change<'a>;
+
+    const STORED_SINCE: FeatureLevel = FeatureLevel::LIBRARY;
+
+    fn level(change: Self::Change<'_>) -> FeatureLevel {
+        match change {
+            Change::Keep(_) | Change::Remove(_) => FeatureLevel::LIBRARY,
+        }
+    }
+
+    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
+        proposal.answer_once(shard, |shard, sender, _| match change {
+            Change::Keep(keep) => keep_episode(shard, keep, sender),
+            Change::Remove(remove) => Ok(remove_episodes(shard, remove, sender)),
+        })
+    }
+
+    fn write(_: &Shard, _: &mut log::ShardSnapshot) {}
+
+    fn read(_: &mut Shard, _: &log::ShardSnapshot) -> Result<(), Malformed> {
+        Ok(())
+    }
+
+    fn rename_or_forget(shard: &mut Shard, was: &Author, now: &Author) {
+        if now.is_forgotten() {
+            episodes_of(shard, was).into_iter().for_each(|id| release_episode(shard, id));
+        }
+    }
+
+    /// The node exports them page by page.
+    fn export(_: &Shard, _: &User) -> Vec<Field> {
+        Vec::new()
+    }
+}
 
 impl Shard {
     /// The spoken item that a track is for a person: their own episode, else a shared one, else anybody's.
@@ -49,67 +97,6 @@ impl Shard {
             members.extend(own.into_iter().map(|item| Member { key: item.id.0.into(), item }));
         }
         members
-    }
-
-    /// Answers with the item's id.
-    pub(in crate::shard) fn keep_episode(
-        &mut self,
-        keep: &log::KeepUpload,
-        sender: &Sender,
-    ) -> Result<Answer, Rejection> {
-        let track = TrackId::from_wire(&keep.track).map_err(Malformed::from)?;
-        let details = keep.details.as_ref().ok_or(Malformed::Missing("the details"))?;
-        let key = details.spoken.as_ref().ok_or(Malformed::Missing("the episode"))?.key;
-        let show = details.album_group().ok_or(Malformed::Missing("the show"))?;
-        if sender.kind == Some(Kind::Guest) || sender.author == Author::default() {
-            return Err(Denial::NeedsAccount.into());
-        }
-        self.expect_uploader(sender, track)?;
-        let stored = details.to_stored()?;
-        // A show's album key includes its owner, so this also finds an episode that they removed.
-        let known = self.library.items_in(show).find(|item| {
-            let old = item.details();
-            old.album_key == show.key && old.spoken.is_some_and(|spoken| spoken.key == key)
-        });
-        let known = known.cloned();
-        if known.as_ref().is_none_or(|item| !item.is_episode())
-            && self.episodes_of(&sender.author).len() >= EPISODES_MAX
-        {
-            return Err(Denial::Full("episodes", EPISODES_MAX).into());
-        }
-        let (id, added_unix) = match known {
-            Some(item) => (item.id, item.added_unix),
-            None => (self.expect_space_for(1).map(|()| self.next_item_id())?, keep.now_unix),
-        };
-        self.put_item(Item {
-            track: Some(track),
-            uploader: Some(sender.key()),
-            is_hidden: true,
-            ..Item::new(id, stored, added_unix)
-        });
-        Ok(Answer::of(id.0))
-    }
-
-    /// Items that are not the sender's episodes are left alone. Answers with the number of the others.
-    pub(in crate::shard) fn remove_episodes(
-        &mut self,
-        remove: &log::RemoveItems,
-        sender: &Sender,
-    ) -> Answer {
-        let mut removed = 0u64;
-        for id in remove.items.iter().copied().map(ItemId) {
-            if self.library.item(id).is_some_and(|item| item.is_episode_of(&sender.author)) {
-                self.release_episode(id);
-                removed += 1;
-            }
-        }
-        Answer::of(removed)
-    }
-
-    /// A person is forgotten.
-    pub(in crate::shard) fn forget_episodes(&mut self, person: &Author) {
-        self.episodes_of(person).into_iter().for_each(|id| self.release_episode(id));
-        self.library.positions.forget(person);
     }
 
     /// The waiting entries of a room that are spoken, with their indexes among the waiting ones.
@@ -146,24 +133,75 @@ impl Shard {
         }
         events
     }
+}
 
-    fn episodes_of(&self, person: &Author) -> Vec<ItemId> {
-        let mut uploads = self.library.uploads_of(&key_of(person));
-        uploads.retain(|id| self.library.item(*id).is_some_and(|item| item.is_episode()));
-        uploads
+/// Answers with the item's id.
+fn keep_episode(
+    shard: &mut Shard,
+    keep: &log::KeepUpload,
+    sender: &Sender,
+) -> Result<Answer, Rejection> {
+    let track = TrackId::from_wire(&keep.track).map_err(Malformed::from)?;
+    let details = keep.details.as_ref().ok_or(Malformed::Missing("the details"))?;
+    let key = details.spoken.as_ref().ok_or(Malformed::Missing("the episode"))?.key;
+    let show = details.album_group().ok_or(Malformed::Missing("the show"))?;
+    if sender.kind == Some(Kind::Guest) || sender.author == Author::default() {
+        return Err(Denial::NeedsAccount.into());
     }
+    shard.expect_uploader(sender, track)?;
+    let stored = details.to_stored()?;
+    // A show's album key includes its owner, so this also finds an episode that they removed.
+    let known = shard.library.items_in(show).find(|item| {
+        let old = item.details();
+        old.album_key == show.key && old.spoken.is_some_and(|spoken| spoken.key == key)
+    });
+    let known = known.cloned();
+    if known.as_ref().is_none_or(|item| !item.is_episode())
+        && episodes_of(shard, &sender.author).len() >= EPISODES_MAX
+    {
+        return Err(Denial::Full("episodes", EPISODES_MAX).into());
+    }
+    let (id, added_unix) = match known {
+        Some(item) => (item.id, item.added_unix),
+        None => (shard.expect_space_for(1).map(|()| shard.next_item_id())?, keep.now_unix),
+    };
+    shard.put_item(Item {
+        track: Some(track),
+        uploader: Some(sender.key()),
+        is_hidden: true,
+        ..Item::new(id, stored, added_unix)
+    });
+    Ok(Answer::of(id.0))
+}
 
-    /// The item stays for the plays that name it, without its notes and chapters.
-    fn release_episode(&mut self, id: ItemId) {
-        self.edit_item(id, |item| {
-            let mut details = item.details();
-            if let Some(spoken) = &mut details.spoken {
-                (spoken.notes, spoken.chapters) = (String::new(), Vec::new());
-            }
-            if let Ok(stored) = details.to_stored() {
-                item.details = stored;
-            }
-            item.uploader = None;
-        });
+/// Items that are not the sender's episodes are left alone. Answers with the number of the others.
+fn remove_episodes(shard: &mut Shard, remove: &log::RemoveItems, sender: &Sender) -> Answer {
+    let mut removed = 0u64;
+    for id in remove.items.iter().copied().map(ItemId) {
+        if shard.library.item(id).is_some_and(|item| item.is_episode_of(&sender.author)) {
+            release_episode(shard, id);
+            removed += 1;
+        }
     }
+    Answer::of(removed)
+}
+
+fn episodes_of(shard: &Shard, person: &Author) -> Vec<ItemId> {
+    let mut uploads = shard.library.uploads_of(&key_of(person));
+    uploads.retain(|id| shard.library.item(*id).is_some_and(|item| item.is_episode()));
+    uploads
+}
+
+/// The item stays for the plays that name it, without its notes and chapters.
+fn release_episode(shard: &mut Shard, id: ItemId) {
+    shard.edit_item(id, |item| {
+        let mut details = item.details();
+        if let Some(spoken) = &mut details.spoken {
+            (spoken.notes, spoken.chapters) = (String::new(), Vec::new());
+        }
+        if let Ok(stored) = details.to_stored() {
+            item.details = stored;
+        }
+        item.uploader = None;
+    });
 }

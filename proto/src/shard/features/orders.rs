@@ -15,18 +15,112 @@ mod songs;
 use std::collections::BTreeSet;
 
 use self::entries::Cause;
-use crate::author::Author;
+use super::export::Field;
+use super::{Feature, Proposal};
+use crate::author::{Author, User};
 use crate::command::Rejection;
+use crate::convert::Malformed;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::RoomCode;
 use crate::level::FeatureLevel;
 use crate::limits::HISTORY_ENTRIES_MAX;
-use crate::order::{Order, Row, RowId};
+use crate::order::{Order, Orders, Row, RowId};
 use crate::room::Room;
 use crate::rules::{MemberChange, Switch};
 use crate::shard::{Applied, Shard, Times};
 use crate::time::SharedTime;
-use crate::wire::log::v1::Placement;
+use crate::wire::log::v1 as log;
+use log::Placement;
+
+/// The orders of all rooms, and what can be restored to them.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(in crate::shard) struct RoomOrders {
+    pub current: Orders,
+    /// Each room's order as it was before its last clear.
+    pub cleared: Orders,
+    /// The requests that were removed from each room lately.
+    removed: Orders,
+}
+
+impl Feature for RoomOrders {
+    type Change<'a> = &'a log::ChangeOrder;
+
+    const STORED_SINCE: FeatureLevel = FeatureLevel::LIBRARY;
+
+    fn level(change: Self::Change<'_>) -> FeatureLevel {
+        use log::change_order::Kind;
+        match &change.kind {
+            Some(Kind::StartList(start)) => {
+                let is_arranged =
+                    start.plan.as_ref().is_some_and(|plan| plan.arrangement.is_some());
+                if is_arranged { FeatureLevel::DAILY } else { FeatureLevel::LISTS }
+            }
+            None
+            | Some(
+                Kind::RequestSongs(_)
+                | Kind::Fill(_)
+                | Kind::Play(_)
+                | Kind::Remove(_)
+                | Kind::Move(_)
+                | Kind::Next(_)
+                | Kind::Upvote(_)
+                | Kind::WithdrawUpvote(_)
+                | Kind::RemoveGroup(_)
+                | Kind::Shuffle(_)
+                | Kind::UndoClear(_)
+                | Kind::WithdrawVote(_)
+                | Kind::EndList(_)
+                | Kind::Restore(_),
+            ) => FeatureLevel::LISTS,
+        }
+    }
+
+    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
+        let times = proposal.times;
+        proposal.answer_once(shard, |shard, sender, applied| {
+            shard.change_order(change, sender, times, applied)
+        })
+    }
+
+    fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
+        if let Some(library) = &mut snapshot.library {
+            let Self { current, cleared, removed } = &shard.features.orders;
+            library.orders = current.to_wire();
+            library.cleared = cleared.to_wire();
+            library.removed = removed.to_wire();
+        }
+    }
+
+    fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
+        let Some(library) = &snapshot.library else { return Ok(()) };
+        shard.features.orders = Self {
+            current: Orders::from_wire(&library.orders)?,
+            cleared: Orders::from_wire(&library.cleared)?,
+            removed: Orders::from_wire(&library.removed)?,
+        };
+        Ok(())
+    }
+
+    fn rename_or_forget(shard: &mut Shard, was: &Author, now: &Author) {
+        let keeps_songs = shard.owns_requests();
+        shard.features.orders.tables().into_iter().for_each(|it| it.rename(was, now, keeps_songs));
+    }
+
+    fn remove_room(shard: &mut Shard, code: &RoomCode) {
+        shard.features.orders.tables().into_iter().for_each(|it| it.remove(code));
+    }
+
+    /// Orders belong to their rooms.
+    fn export(_: &Shard, _: &User) -> Vec<Field> {
+        Vec::new()
+    }
+}
+
+impl RoomOrders {
+    fn tables(&mut self) -> [&mut Orders; 3] {
+        [&mut self.current, &mut self.cleared, &mut self.removed]
+    }
+}
 
 /// Who changes which room, and when.
 #[derive(Clone, Copy)]
@@ -54,18 +148,18 @@ impl Shard {
 
     /// A room's order as of its last event, if it has one.
     pub fn stored_order(&self, code: &RoomCode) -> Option<&Order> {
-        self.orders.get(code)
+        self.features.orders.current.get(code)
     }
 
     /// The rooms that have an order, or cursors from which the next change makes one.
     pub fn ordered_rooms(&self) -> BTreeSet<&RoomCode> {
         let cursors = self.library.cursors().map(|(code, _)| code);
-        self.orders.iter().map(|(code, _)| code).chain(cursors).collect()
+        self.features.orders.current.iter().map(|(code, _)| code).chain(cursors).collect()
     }
 
     /// Whether a room's last clear can be undone.
     pub fn can_undo_clear(&self, code: &RoomCode) -> bool {
-        self.cleared.get(code).is_some() && !self.are_requests_closed(code)
+        self.features.orders.cleared.get(code).is_some() && !self.are_requests_closed(code)
     }
 
     pub(in crate::shard) fn has_lists(&self) -> bool {
@@ -167,7 +261,7 @@ impl Shard {
             }
             _ => {}
         }
-        self.orders.insert(code, order);
+        self.features.orders.current.insert(code, order);
     }
 
     /// Brings the queues of the rooms that an operation has changed in step with their orders.
@@ -187,7 +281,7 @@ impl Shard {
 
     /// Ends a room's list, with its queued songs.
     pub(super) fn end_list(&mut self, act: Act<'_>) -> Vec<Event> {
-        self.cleared.remove(act.code);
+        self.features.orders.cleared.remove(act.code);
         let order = self.stored_order(act.code).and_then(|_| self.order_for(act).ok());
         let Some(mut order) = order else { return Vec::new() };
         order.end_list();

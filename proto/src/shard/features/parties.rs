@@ -7,6 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::OrdMap;
 
+use super::export::Field;
+use super::{Feature, Proposal};
+use crate::author::{Author, User};
 use crate::convert::{Malformed, instant};
 use crate::event::{Entry, Event, EventKind};
 use crate::ids::{EntryId, PersonId, Revision, RoomCode};
@@ -42,6 +45,43 @@ struct Arrival {
     at: SharedTime,
 }
 
+impl Feature for Parties {
+    type Change<'a> = &'a log::OpenSources;
+
+    const STORED_SINCE: FeatureLevel = FeatureLevel::HOUSEHOLD;
+
+    fn level(_: Self::Change<'_>) -> FeatureLevel {
+        FeatureLevel::HOUSEHOLD
+    }
+
+    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
+        let times = proposal.times;
+        proposal.answer_once(shard, |shard, sender, applied| {
+            sources::open_sources(shard, change, sender, times, applied)
+        })
+    }
+
+    fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
+        snapshot.parties = shard.features.parties.to_wire();
+    }
+
+    fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
+        shard.features.parties = Self::from_wire(&snapshot.parties)?;
+        Ok(())
+    }
+
+    /// A guest's arrival is erased with the room's event about them: see [`Shard::follow_party`].
+    fn rename_or_forget(_: &mut Shard, _: &Author, _: &Author) {}
+
+    fn remove_room(shard: &mut Shard, code: &RoomCode) {
+        shard.features.parties.0.remove(code);
+    }
+
+    fn export(_: &Shard, _: &User) -> Vec<Field> {
+        Vec::new()
+    }
+}
+
 impl Shard {
     pub(in crate::shard) fn has_parties(&self) -> bool {
         self.level >= FeatureLevel::HOUSEHOLD
@@ -51,21 +91,14 @@ impl Shard {
     pub(in crate::shard) fn begin_parties(&mut self, times: Times, applied: &mut Applied) {
         for (code, room) in self.rooms.clone() {
             for id in room.members().into_iter().filter_map(|(member, _)| member.id()) {
-                self.record_arrival(&code, id, times.without_lead().effective_in(&room));
+                record_arrival(self, &code, id, times.without_lead().effective_in(&room));
             }
             // Earlier levels gave such a room to the operators, and one of them may be using it.
-            if room.owner().is_none() && !self.is_used_by_operator(&room) {
+            if room.owner().is_none() && !is_used_by_operator(self, &room) {
                 applied.events.extend(self.close_if_abandoned(&code, times.without_lead()));
             }
         }
         self.settle_parties(true, times, applied);
-    }
-
-    fn is_used_by_operator(&self, room: &Room) -> bool {
-        let mut operators = self.people.iter().filter(|person| person.kind == Kind::Operator);
-        operators.any(|operator| {
-            room.mentions(&operator.author) && room.banned().all(|it| *it != operator.author)
-        })
     }
 
     /// Follows an event that the room has just applied.
@@ -74,39 +107,21 @@ impl Shard {
             _ if !self.has_parties() => None,
             EventKind::MemberChanged { person, change: MemberChange::Role(_) } => {
                 if let Some(id) = person.id() {
-                    self.record_arrival(code, id, event.effective_at);
+                    record_arrival(self, code, id, event.effective_at);
                 }
                 None
             }
             EventKind::MemberChanged { person, .. } => person.id(),
             EventKind::AuthorChanged { was, now } => was.id().filter(|_| now.is_forgotten()),
             EventKind::WentBack { entry } => {
-                self.parties.edit(code, |party| party.played.remove(entry));
-                None
-            }
-            EventKind::Closed => {
-                self.parties.0.remove(code);
+                self.features.parties.edit(code, |party| party.played.remove(entry));
                 None
             }
             _ => None,
         };
         if let Some(id) = left {
-            self.parties.edit(code, |party| party.arrivals.remove(&id));
+            self.features.parties.edit(code, |party| party.arrivals.remove(&id));
         }
-    }
-
-    fn record_arrival(&mut self, code: &RoomCode, id: PersonId, at: SharedTime) {
-        if !self.is_guest(id) || self.arrival(Some(id), code).is_some() {
-            return;
-        }
-        let room = &self.rooms[code];
-        let revision = room.revision();
-        let next_entry = room.next_entry_at(at);
-        self.parties.edit(code, |party| {
-            let since = |entry| (entry, party.played.get(&entry).copied().unwrap_or(revision));
-            party.played = room.history_at(at).iter().map(|entry| since(entry.id)).collect();
-            party.arrivals.insert(id, Arrival { revision, next_entry, at })
-        });
     }
 
     /// When a guest of the room came.
@@ -129,9 +144,30 @@ impl Shard {
     /// `None`: this person is not a guest of the room.
     fn arrival(&self, person: Option<PersonId>, code: &RoomCode) -> Option<(&Party, Arrival)> {
         let id = person?;
-        let party = self.parties.0.get(code)?;
+        let party = self.features.parties.0.get(code)?;
         Some((party, *party.arrivals.get(&id).filter(|_| self.is_guest(id))?))
     }
+}
+
+fn record_arrival(shard: &mut Shard, code: &RoomCode, id: PersonId, at: SharedTime) {
+    if !shard.is_guest(id) || shard.arrival(Some(id), code).is_some() {
+        return;
+    }
+    let room = &shard.rooms[code];
+    let revision = room.revision();
+    let next_entry = room.next_entry_at(at);
+    shard.features.parties.edit(code, |party| {
+        let since = |entry| (entry, party.played.get(&entry).copied().unwrap_or(revision));
+        party.played = room.history_at(at).iter().map(|entry| since(entry.id)).collect();
+        party.arrivals.insert(id, Arrival { revision, next_entry, at })
+    });
+}
+
+fn is_used_by_operator(shard: &Shard, room: &Room) -> bool {
+    let mut operators = shard.people.iter().filter(|person| person.kind == Kind::Operator);
+    operators.any(|operator| {
+        room.mentions(&operator.author) && room.banned().all(|it| *it != operator.author)
+    })
 }
 
 impl Parties {
@@ -143,7 +179,7 @@ impl Parties {
         }
     }
 
-    pub fn to_wire(&self) -> Vec<log::StoredParty> {
+    fn to_wire(&self) -> Vec<log::StoredParty> {
         let arrival = |(guest, it): (&PersonId, &Arrival)| log::StoredArrival {
             guest: guest.to_wire(),
             revision: it.revision.0,
@@ -163,7 +199,7 @@ impl Parties {
         parties.collect()
     }
 
-    pub fn from_wire(wire: &[log::StoredParty]) -> Result<Self, Malformed> {
+    fn from_wire(wire: &[log::StoredParty]) -> Result<Self, Malformed> {
         let mut parties = Self::default();
         for stored in wire {
             let mut party = Party::default();

@@ -2,7 +2,9 @@
 //!
 //! Players report what they hear. A person's own pause, seek or skip also counts, since their device may be only a remote control.
 
-use crate::author::Author;
+use super::export::Field;
+use super::{Feature, Proposal};
+use crate::author::{Author, User};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::denial::Denial;
@@ -10,7 +12,7 @@ use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::{EntryId, RoomCode};
 use crate::level::FeatureLevel;
-use crate::library::{Item, ItemId};
+use crate::library::{Item, ItemId, Positions};
 use crate::shard::answers::{Answer, Sender};
 use crate::shard::{Applied, Shard, Times};
 use crate::time::{Flicks, SharedTime};
@@ -19,6 +21,55 @@ use crate::wire::log::v1 as log;
 const COMMENT_BYTES_MAX: usize = 500;
 /// An episode is finished when no more than this is left of it, and no more than a twentieth.
 const CREDITS_MS: u32 = 15_000;
+
+#[derive(Clone, Copy)]
+pub(in crate::shard) enum Change<'a> {
+    Set(&'a log::SetPosition),
+    Resume(&'a log::ResumeEntry),
+}
+
+impl Feature for Positions {
+    type Change<'a> = Change<'a>;
+
+    const STORED_SINCE: FeatureLevel = FeatureLevel::LIBRARY;
+
+    fn level(change: Self::Change<'_>) -> FeatureLevel {
+        match change {
+            Change::Set(_) | Change::Resume(_) => FeatureLevel::LIBRARY,
+        }
+    }
+
+    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
+        let times = proposal.times;
+        proposal.answer_once(shard, |shard, sender, applied| match change {
+            Change::Set(set) => shard.set_position(set, sender, times),
+            Change::Resume(resume) => shard.resume_entry(resume, times, applied),
+        })
+    }
+
+    fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
+        if let Some(library) = &mut snapshot.library {
+            library.positions = shard.library.positions.to_wire();
+        }
+    }
+
+    fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
+        let Some(library) = &snapshot.library else { return Ok(()) };
+        shard.library.positions = Self::from_wire(&library.positions)?;
+        Ok(())
+    }
+
+    fn rename_or_forget(shard: &mut Shard, was: &Author, now: &Author) {
+        if now.is_forgotten() {
+            shard.library.positions.forget(was);
+        }
+    }
+
+    /// The node exports them page by page, with their episodes.
+    fn export(_: &Shard, _: &User) -> Vec<Field> {
+        Vec::new()
+    }
+}
 
 impl Shard {
     /// A person's last position in an item. For a spoken one, other items with the same sound count too.
@@ -40,7 +91,7 @@ impl Shard {
         .collect()
     }
 
-    pub(in crate::shard) fn set_position(
+    fn set_position(
         &mut self,
         set: &log::SetPosition,
         sender: &Sender,
@@ -160,7 +211,7 @@ impl Shard {
         self.resume(by, id, times).map(|(_, event)| event)
     }
 
-    pub(in crate::shard) fn resume_entry(
+    fn resume_entry(
         &mut self,
         resume: &log::ResumeEntry,
         times: Times,

@@ -1,18 +1,61 @@
 //! Regions and explicit songs: who sets the rules, and how they reach viewers and queues.
 
+use super::export::{Field, Value};
 use super::orders::Act;
-use crate::author::Author;
+use super::{Feature, Proposal};
+use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::event::EventKind;
 use crate::ids::{PersonId, RoomCode, TrackId};
-use crate::library::{ItemId, Limits, Regions, Scope, Selection, Source, Viewer};
+use crate::level::FeatureLevel;
+use crate::library::{AccountRegions, ItemId, Limits, Regions, Scope, Selection, Source, Viewer};
 use crate::people::Kind;
 use crate::shard::answers::{Answer, Sender};
 use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
+
+/// The regions of sources, items and rooms are fields of those.
+impl Feature for AccountRegions {
+    type Change<'a> = &'a log::SetRegions;
+
+    const STORED_SINCE: FeatureLevel = FeatureLevel::LIBRARY;
+
+    fn level(_: Self::Change<'_>) -> FeatureLevel {
+        FeatureLevel::LIBRARY
+    }
+
+    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
+        let times = proposal.times;
+        proposal.answer_once(shard, |shard, sender, applied| {
+            set_regions(shard, change, sender, times, applied)
+        })
+    }
+
+    fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
+        if let Some(library) = &mut snapshot.library {
+            library.account_regions = shard.library.account_regions.to_wire();
+        }
+    }
+
+    fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
+        let Some(library) = &snapshot.library else { return Ok(()) };
+        shard.library.account_regions = Self::from_wire(&library.account_regions)?;
+        Ok(())
+    }
+
+    fn rename_or_forget(shard: &mut Shard, was: &Author, now: &Author) {
+        if let Some(id) = was.id().filter(|_| now.is_forgotten()) {
+            shard.library.account_regions.set(id, Regions::default());
+        }
+    }
+
+    fn export(shard: &Shard, user: &User) -> Vec<Field> {
+        vec![("region", Value::text(shard.library.account_regions.of(user.id())))]
+    }
+}
 
 impl Shard {
     /// As [`Shard::viewer`], for searching and browsing. A room's rules hide nothing there, so that adding a song can name the reason.
@@ -46,15 +89,14 @@ impl Shard {
         operates: bool,
         room: Option<&RoomCode>,
     ) -> Limits {
-        let region_of = |id: Option<PersonId>| self.library.account_regions.get(&id?).cloned();
         let guest = person.and_then(|id| self.people.get(id)).filter(|it| it.kind == Kind::Guest);
         let room = room.or_else(|| guest?.rooms.keys().next());
         let mut limits = self.room_limits(room);
         if guest.is_some() && limits.room.is_empty() {
             let owner = room.and_then(|code| self.room(code)?.owner()?.id());
-            limits.room = region_of(owner).unwrap_or_default();
+            limits.room = self.library.account_regions.of(owner);
         }
-        limits.account = region_of(person).unwrap_or_default();
+        limits.account = self.library.account_regions.of(person);
         limits.needs_region = room.is_some() || !self.is_operator(person, operates);
         limits
     }
@@ -128,42 +170,38 @@ impl Shard {
             applied.events.push((code.clone(), events));
         }
     }
+}
 
-    pub(in crate::shard) fn set_regions(
-        &mut self,
-        set: &log::SetRegions,
-        sender: &Sender,
-        times: Times,
-        applied: &mut Applied,
-    ) -> Result<Answer, Rejection> {
-        if !sender.operates {
-            return Err(Denial::NeedsOperator.into());
-        }
-        let regions = Regions::parse(&set.regions)?;
-        if set.source != 0 {
-            let (id, source) = self.expect_source(set.source)?;
-            self.put_source(id, Source { regions, ..source });
-        } else if !set.items.is_empty() {
-            for id in &set.items {
-                self.edit_item(ItemId(*id), |item| item.regions = regions.clone());
-            }
-        } else if regions.names().count() > 1 {
-            let message = "an account or a room is in one region; name only one";
-            return Err(Rejection::other(ErrorCode::Invalid, message));
-        } else if set.room.is_empty() {
-            let id = PersonId::from_wire(&set.account).map_err(Malformed::from)?;
-            self.people.get(id).filter(|it| it.kind != Kind::Guest).ok_or(Denial::PersonUnknown)?;
-            if regions.is_empty() {
-                self.library.account_regions.remove(&id);
-            } else {
-                self.library.account_regions.insert(id, regions);
-            }
-        } else {
-            let code = RoomCode::parse(&set.room).map_err(Malformed::from)?;
-            self.room(&code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
-            self.edit_room_library(&code, |room| room.region = regions);
-            self.remove_unavailable(&code, &Author::default(), times, applied);
-        }
-        Ok(Answer::default())
+fn set_regions(
+    shard: &mut Shard,
+    set: &log::SetRegions,
+    sender: &Sender,
+    times: Times,
+    applied: &mut Applied,
+) -> Result<Answer, Rejection> {
+    if !sender.operates {
+        return Err(Denial::NeedsOperator.into());
     }
+    let regions = Regions::parse(&set.regions)?;
+    if set.source != 0 {
+        let (id, source) = shard.expect_source(set.source)?;
+        shard.put_source(id, Source { regions, ..source });
+    } else if !set.items.is_empty() {
+        for id in &set.items {
+            shard.edit_item(ItemId(*id), |item| item.regions = regions.clone());
+        }
+    } else if regions.names().count() > 1 {
+        let message = "an account or a room is in one region; name only one";
+        return Err(Rejection::other(ErrorCode::Invalid, message));
+    } else if set.room.is_empty() {
+        let id = PersonId::from_wire(&set.account).map_err(Malformed::from)?;
+        shard.people.get(id).filter(|it| it.kind != Kind::Guest).ok_or(Denial::PersonUnknown)?;
+        shard.library.account_regions.set(id, regions);
+    } else {
+        let code = RoomCode::parse(&set.room).map_err(Malformed::from)?;
+        shard.room(&code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
+        shard.library.rooms.edit(&code, |room| room.region = regions);
+        shard.remove_unavailable(&code, &Author::default(), times, applied);
+    }
+    Ok(Answer::default())
 }

@@ -1,5 +1,7 @@
 //! A recap is the set list as of the last song. A guest's part of it begins with their arrival, as their history does.
 
+use super::set_list::set_list_song;
+use super::table::edit_evening;
 use crate::author::User;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode};
@@ -9,7 +11,7 @@ use crate::wire::log::v1::{RecapReader, SetListSong, StoredRecap};
 impl Shard {
     /// When the last song of a room's recap was called, in Unix seconds. `None`: it has no recap.
     pub fn recap_unix(&self, code: &RoomCode) -> Option<i64> {
-        self.recap(code).map(|recap| recap.called_unix)
+        self.features.evenings.recap(code).map(|recap| recap.called_unix)
     }
 
     /// A room's recap, and the songs of it that a person may see. `None`: it has none for them.
@@ -21,7 +23,7 @@ impl Shard {
         user: &User,
         code: &RoomCode,
     ) -> Result<Option<(&StoredRecap, &[SetListSong])>, Denial> {
-        let recap = self.recap(code);
+        let recap = self.features.evenings.recap(code);
         let person = user.to_string();
         let reader = recap.and_then(|recap| recap.readers.iter().find(|it| it.person == person));
         if reader.is_none() {
@@ -31,7 +33,7 @@ impl Shard {
         let Some(recap) = recap else { return Ok(None) };
         let first = match reader {
             Some(reader) => reader.first_song as usize,
-            None => self.songs_before_arrival(user.id(), code, recap),
+            None => songs_before_arrival(self, user.id(), code, recap),
         };
         Ok(recap.songs.get(first..).filter(|songs| !songs.is_empty()).map(|songs| (recap, songs)))
     }
@@ -40,7 +42,7 @@ impl Shard {
     pub fn evenings_of(&self, user: &User) -> Vec<(&RoomCode, Vec<&SetListSong>)> {
         let person = user.to_string();
         let mut found = Vec::new();
-        for (code, evening) in self.evenings.iter() {
+        for (code, evening) in self.features.evenings.iter() {
             let recaps = || evening.recap.iter().chain(&evening.earlier_recap);
             let songs = recaps().flat_map(|recap| &recap.songs).chain(&evening.songs);
             let mut own: Vec<_> = songs.filter(|song| song.by == person).collect();
@@ -53,53 +55,50 @@ impl Shard {
         }
         found
     }
+}
 
-    fn recap(&self, code: &RoomCode) -> Option<&StoredRecap> {
-        self.evenings.get(code)?.recap.as_ref()
+fn songs_before_arrival(
+    shard: &Shard,
+    person: Option<PersonId>,
+    code: &RoomCode,
+    recap: &StoredRecap,
+) -> usize {
+    let Some(arrival) = shard.arrival_time(person, code) else { return 0 };
+    recap.songs.iter().take_while(|it| it.ended.is_some_and(|end| end <= arrival.0)).count()
+}
+
+/// The current song counts as played to its end.
+pub(super) fn make_recap(
+    shard: &mut Shard,
+    code: &RoomCode,
+    called_unix: i64,
+    times: Times,
+) -> StoredRecap {
+    shard.extend_set_list(code, times.audible);
+    let room = &shard.rooms[code];
+    let at = times.effective_in(room);
+    let now = room.at(at);
+    let mut songs =
+        shard.features.evenings.get(code).map(|it| it.songs.clone()).unwrap_or_default();
+    let last = now.entry.as_ref().map(|entry| {
+        let listed = songs.pop_if(|it| it.entry == entry.id.0 && it.ended.is_none());
+        let ended = Some((at + (entry.length() - now.position)).0);
+        SetListSong { ended, ..listed.unwrap_or_else(|| set_list_song(shard, code, entry, at)) }
+    });
+    songs.iter_mut().for_each(|song| song.ended = song.ended.or(Some(at.0)));
+    songs.extend(last);
+    StoredRecap { name: room.name().to_owned(), called_unix, songs, readers: Vec::new() }
+}
+
+/// A room is about to be closed. Its members keep what they could see.
+pub(super) fn keep_only_recap(shard: &mut Shard, code: &RoomCode) {
+    let recap = shard.features.evenings.remove(code).and_then(|evening| evening.recap.clone());
+    let Some(mut recap) = recap else { return };
+    for (member, _) in shard.rooms[code].members() {
+        let first_song = songs_before_arrival(shard, member.id(), code, &recap) as u32;
+        recap.readers.push(RecapReader { person: User::of(member).to_string(), first_song });
     }
-
-    fn songs_before_arrival(
-        &self,
-        person: Option<PersonId>,
-        code: &RoomCode,
-        recap: &StoredRecap,
-    ) -> usize {
-        let Some(arrival) = self.arrival_time(person, code) else { return 0 };
-        recap.songs.iter().take_while(|it| it.ended.is_some_and(|end| end <= arrival.0)).count()
-    }
-
-    /// The current song counts as played to its end.
-    pub(super) fn make_recap(
-        &mut self,
-        code: &RoomCode,
-        called_unix: i64,
-        times: Times,
-    ) -> StoredRecap {
-        self.extend_set_list(code, times.audible);
-        let room = &self.rooms[code];
-        let at = times.effective_in(room);
-        let now = room.at(at);
-        let mut songs = self.evenings.get(code).map(|it| it.songs.clone()).unwrap_or_default();
-        let last = now.entry.as_ref().map(|entry| {
-            let listed = songs.pop_if(|it| it.entry == entry.id.0 && it.ended.is_none());
-            let ended = Some((at + (entry.length() - now.position)).0);
-            SetListSong { ended, ..listed.unwrap_or_else(|| self.set_list_song(code, entry, at)) }
-        });
-        songs.iter_mut().for_each(|song| song.ended = song.ended.or(Some(at.0)));
-        songs.extend(last);
-        StoredRecap { name: room.name().to_owned(), called_unix, songs, readers: Vec::new() }
-    }
-
-    /// A room is about to be closed. Its members keep what they could see.
-    pub(super) fn keep_only_recap(&mut self, code: &RoomCode) {
-        let recap = self.evenings.remove(code).and_then(|evening| evening.recap.clone());
-        let Some(mut recap) = recap else { return };
-        for (member, _) in self.rooms[code].members() {
-            let first_song = self.songs_before_arrival(member.id(), code, &recap) as u32;
-            recap.readers.push(RecapReader { person: User::of(member).to_string(), first_song });
-        }
-        if !recap.readers.is_empty() {
-            self.edit_evening(code, |evening| evening.recap = Some(recap));
-        }
+    if !recap.readers.is_empty() {
+        edit_evening(shard, code, |evening| evening.recap = Some(recap));
     }
 }

@@ -3,6 +3,8 @@
 //! Songs begin without an event, so the set list catches up just before the room or its order changes.
 
 use super::BREAK_SECS;
+use super::recap::keep_only_recap;
+use super::table::edit_evening;
 use crate::author::User;
 use crate::event::{Entry, EventKind};
 use crate::ids::RoomCode;
@@ -35,12 +37,14 @@ impl Shard {
             // As in the history. It may have been removed because it is not meant for guests.
             EventKind::Removed { entry }
                 if self
+                    .features
+                    .evenings
                     .last_listed(code)
                     .is_some_and(|it| it.entry == entry.0 && it.ended.is_none()) =>
             {
-                self.edit_evening(code, |evening| drop(evening.songs.pop()));
+                edit_evening(self, code, |evening| drop(evening.songs.pop()));
             }
-            EventKind::Closed => self.keep_only_recap(code),
+            EventKind::Closed => keep_only_recap(self, code),
             _ => {}
         }
     }
@@ -54,7 +58,7 @@ impl Shard {
         let Some(room) = self.room(code).filter(|_| self.level >= FeatureLevel::DAILY) else {
             return;
         };
-        let is_idle = !room.is_playing() && self.last_listed(code).is_none();
+        let is_idle = !room.is_playing() && self.features.evenings.last_listed(code).is_none();
         if is_idle || until <= room.last_effective() {
             return;
         }
@@ -62,14 +66,14 @@ impl Shard {
         let is_alone = room.member_count() == 0 && self.is_personal(code);
         let spans = room.spans(room.last_effective()).take_while(|span| span.from < until);
         for span in spans.take(SONGS_MAX).collect::<Vec<_>>() {
-            self.list_span(code, &Span { playing: span.playing && !is_alone, ..span });
+            list_span(self, code, &Span { playing: span.playing && !is_alone, ..span });
         }
     }
 
     /// Shared time stands still while all nodes are off. Reports of plays carry the date, and so reveal such a break.
     pub(in crate::shard) fn date_set_list(&mut self, report: &RecordPlays, now: SharedTime) {
         let Ok(code) = RoomCode::parse(&report.room) else { return };
-        let Some(evening) = self.evenings.get(&code) else { return };
+        let Some(evening) = self.features.evenings.get(&code) else { return };
         let heard = evening.heard;
         let passed_secs = report.now_unix.saturating_sub(evening.heard_unix);
         if passed_secs < DATED_EVERY_SECS || evening.songs.is_empty() {
@@ -78,74 +82,70 @@ impl Shard {
         let running_secs = (now.as_millis() - SharedTime(heard).as_millis()) / 1000;
         let was_off =
             evening.heard_unix != 0 && passed_secs.saturating_sub(running_secs) >= BREAK_SECS;
-        self.edit_evening(&code, |evening| {
+        edit_evening(self, &code, |evening| {
             evening.songs.retain(|song| !was_off || song.began > heard);
             (evening.heard, evening.heard_unix) = (now.0, report.now_unix);
         });
     }
+}
 
-    fn list_span(&mut self, code: &RoomCode, span: &Span) {
-        let last = self.last_listed(code);
-        if last.is_some_and(|it| span.from.0 < it.ended.unwrap_or(it.began)) {
-            return;
-        }
-        let long = Flicks::from_secs(BREAK_SECS);
-        let is_after_break = last.is_some_and(|it| span.from.since(SharedTime(it.began)) >= long);
-        let open = last.filter(|it| it.ended.is_none()).map(|it| it.entry);
-        if open == span.entry.as_ref().map(|entry| entry.id.0) && !is_after_break {
-            return;
-        }
-        let heard = span.entry.as_ref().filter(|_| span.playing);
-        let song = heard.map(|entry| self.set_list_song(code, entry, span.from));
-        if open.is_none() && song.is_none() {
-            return;
-        }
-        self.edit_evening(code, |evening| {
-            if let Some(last) = evening.songs.last_mut() {
-                last.ended = last.ended.or(Some(span.from.0));
-            }
-            let Some(song) = song else { return };
-            if is_after_break {
-                evening.songs = Vec::new();
-            } else if evening.songs.len() >= SONGS_MAX {
-                evening.songs.remove(0);
-            }
-            evening.songs.push(song);
-        });
+fn list_span(shard: &mut Shard, code: &RoomCode, span: &Span) {
+    let last = shard.features.evenings.last_listed(code);
+    if last.is_some_and(|it| span.from.0 < it.ended.unwrap_or(it.began)) {
+        return;
     }
-
-    fn last_listed(&self, code: &RoomCode) -> Option<&SetListSong> {
-        self.evenings.get(code)?.songs.last()
+    let long = Flicks::from_secs(BREAK_SECS);
+    let is_after_break = last.is_some_and(|it| span.from.since(SharedTime(it.began)) >= long);
+    let open = last.filter(|it| it.ended.is_none()).map(|it| it.entry);
+    if open == span.entry.as_ref().map(|entry| entry.id.0) && !is_after_break {
+        return;
     }
-
-    pub(super) fn set_list_song(
-        &self,
-        code: &RoomCode,
-        entry: &Entry,
-        began: SharedTime,
-    ) -> SetListSong {
-        let order = self.stored_order(code);
-        let row = order.and_then(|order| {
-            let id = order.row_of(entry.id)?;
-            order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id))
-        });
-        // In an order, an entry without a row has come again by repeat.
-        let is_request = row.as_ref().map_or(order.is_none(), |row| row.id.key().is_none());
-        let by = Some(&entry.added_by).filter(|by| is_request && !by.is_automatic());
-        let of_track = || self.library.items_of(entry.track).next().map(|item| item.id);
-        SetListSong {
-            entry: entry.id.0,
-            began: began.0,
-            ended: None,
-            item: row.as_ref().and_then(|row| row.item).or_else(of_track).map_or(0, |id| id.0),
-            track: entry.track.to_wire(),
-            title: shortened(&entry.title),
-            artist: shortened(&entry.artist),
-            album: shortened(&entry.album),
-            length_ms: (entry.length().as_nanos() / 1_000_000) as u64,
-            by: by.map(|by| User::of(by).to_string()).unwrap_or_default(),
-            upvotes: row.map_or(0, |row| row.upvotes.len() as u32),
+    let heard = span.entry.as_ref().filter(|_| span.playing);
+    let song = heard.map(|entry| set_list_song(shard, code, entry, span.from));
+    if open.is_none() && song.is_none() {
+        return;
+    }
+    edit_evening(shard, code, |evening| {
+        if let Some(last) = evening.songs.last_mut() {
+            last.ended = last.ended.or(Some(span.from.0));
         }
+        let Some(song) = song else { return };
+        if is_after_break {
+            evening.songs = Vec::new();
+        } else if evening.songs.len() >= SONGS_MAX {
+            evening.songs.remove(0);
+        }
+        evening.songs.push(song);
+    });
+}
+
+pub(super) fn set_list_song(
+    shard: &Shard,
+    code: &RoomCode,
+    entry: &Entry,
+    began: SharedTime,
+) -> SetListSong {
+    let order = shard.stored_order(code);
+    let row = order.and_then(|order| {
+        let id = order.row_of(entry.id)?;
+        order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id))
+    });
+    // In an order, an entry without a row has come again by repeat.
+    let is_request = row.as_ref().map_or(order.is_none(), |row| row.id.key().is_none());
+    let by = Some(&entry.added_by).filter(|by| is_request && !by.is_automatic());
+    let of_track = || shard.library.items_of(entry.track).next().map(|item| item.id);
+    SetListSong {
+        entry: entry.id.0,
+        began: began.0,
+        ended: None,
+        item: row.as_ref().and_then(|row| row.item).or_else(of_track).map_or(0, |id| id.0),
+        track: entry.track.to_wire(),
+        title: shortened(&entry.title),
+        artist: shortened(&entry.artist),
+        album: shortened(&entry.album),
+        length_ms: (entry.length().as_nanos() / 1_000_000) as u64,
+        by: by.map(|by| User::of(by).to_string()).unwrap_or_default(),
+        upvotes: row.map_or(0, |row| row.upvotes.len() as u32),
     }
 }
 

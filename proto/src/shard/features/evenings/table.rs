@@ -9,7 +9,7 @@ use crate::convert::Malformed;
 use crate::ids::RoomCode;
 use crate::settings::Cap;
 use crate::shard::Shard;
-use crate::wire::log::v1::StoredEvening;
+use crate::wire::log::v1::{SetListSong, StoredEvening, StoredLastSong, StoredRecap};
 
 /// Round numbers above what each takes in memory.
 const SONG_BYTES: u64 = 1024;
@@ -24,20 +24,38 @@ pub(in crate::shard) struct Evenings {
     bytes: u64,
 }
 
-impl Shard {
-    pub(super) fn edit_evening(&mut self, code: &RoomCode, edit: impl FnOnce(&mut StoredEvening)) {
-        let changed = self.last_stamp.0;
-        self.evenings.edit(code, |evening| {
-            evening.changed = changed;
-            edit(evening);
-        });
-        self.evenings.shrink_to(((self.settings.cap(Cap::StateMib) as u64) << 20) / BUDGET_DIVISOR);
-    }
+pub(super) fn edit_evening(
+    shard: &mut Shard,
+    code: &RoomCode,
+    edit: impl FnOnce(&mut StoredEvening),
+) {
+    let changed = shard.last_stamp.0;
+    shard.features.evenings.edit(code, |evening| {
+        evening.changed = changed;
+        edit(evening);
+    });
+    shard
+        .features
+        .evenings
+        .shrink_to(((shard.settings.cap(Cap::StateMib) as u64) << 20) / BUDGET_DIVISOR);
 }
 
 impl Evenings {
     pub fn get(&self, code: &RoomCode) -> Option<&StoredEvening> {
         self.rooms.get(code).map(AsRef::as_ref)
+    }
+
+    pub fn last_song(&self, code: &RoomCode) -> Option<&StoredLastSong> {
+        self.get(code)?.last_song.as_ref()
+    }
+
+    pub fn recap(&self, code: &RoomCode) -> Option<&StoredRecap> {
+        self.get(code)?.recap.as_ref()
+    }
+
+    /// The latest song of a room's set list.
+    pub fn last_listed(&self, code: &RoomCode) -> Option<&SetListSong> {
+        self.get(code)?.songs.last()
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&RoomCode, &StoredEvening)> {

@@ -26,7 +26,7 @@ type Changed = Result<(Vec<Event>, usize), Rejection>;
 
 impl Shard {
     /// Answers with the room's revision, and with the first new entry or a count.
-    pub(in crate::shard) fn change_order(
+    pub(super) fn change_order(
         &mut self,
         change: &log::ChangeOrder,
         sender: &Sender,
@@ -200,7 +200,7 @@ impl Shard {
         let mut order = self.order_for(act)?;
         let before = order.row(row).map(|row| row.upvotes.len());
         let count = order.set_upvote(row, act.by, is_on)?;
-        self.orders.expect_space(act.code, &order)?;
+        self.features.orders.current.expect_space(act.code, &order)?;
         let is_news = before != Some(count);
         Ok((if is_news { self.store_edit(order, None, act) } else { Vec::new() }, count))
     }

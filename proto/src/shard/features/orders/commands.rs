@@ -171,9 +171,9 @@ impl Shard {
         if order.requests.is_empty() && order.list().is_none() && order.station.is_none() {
             return;
         }
-        self.cleared.remove(act.code);
-        if self.cleared.expect_space(act.code, &order).is_ok() {
-            self.cleared.insert(act.code, order);
+        self.features.orders.cleared.remove(act.code);
+        if self.features.orders.cleared.expect_space(act.code, &order).is_ok() {
+            self.features.orders.cleared.insert(act.code, order);
         }
     }
 
@@ -196,7 +196,7 @@ impl Shard {
         mut order: Order,
         act: Act<'_>,
     ) -> Result<(Vec<Event>, usize), Rejection> {
-        let Some(cleared) = self.cleared.get(act.code).cloned() else {
+        let Some(cleared) = self.features.orders.cleared.get(act.code).cloned() else {
             let message =
                 "there is no clear to undo; another list, a radio or a last song makes it final";
             return Err(Rejection::other(ErrorCode::NoHistory, message));
@@ -206,13 +206,13 @@ impl Shard {
         if cleared.station.is_some() {
             self.library.radio.room_mut(act.code).station = cleared.station;
         }
-        self.cleared.remove(act.code);
+        self.features.orders.cleared.remove(act.code);
         Ok((events, cleared.requests.len()))
     }
 
     /// Stores an order to which removed requests have returned.
     pub(super) fn store_restored(&mut self, order: Order, act: Act<'_>) -> Changed {
-        self.orders.expect_space(act.code, &order)?;
+        self.features.orders.current.expect_space(act.code, &order)?;
         self.forget_removals(&order, act.code);
         let is_plain = self.stored_order(act.code).is_none()
             && order.list.is_none()

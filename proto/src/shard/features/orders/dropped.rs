@@ -57,8 +57,8 @@ impl Shard {
             order.end_list();
         }
         self.renew_excerpt(code, &mut order);
-        self.orders.remove(code);
-        self.cleared.remove(code);
+        self.features.orders.current.remove(code);
+        self.features.orders.cleared.remove(code);
         // The room would start its next entry by itself, so the order queues all of them anew.
         let queue = self.rooms[code].queue_at(times.effective_in(&self.rooms[code]));
         if entries.first().map(|it| it.id) == queue.first().map(|it| it.id) {
@@ -71,7 +71,7 @@ impl Shard {
         }
         // Otherwise the queue would count as the order, and all its entries as removed requests.
         if self.owns_requests() {
-            self.orders.insert(code, order.clone());
+            self.features.orders.current.insert(code, order.clone());
         }
         events.extend(self.store_order(order, Cause::Edit(None), act));
         applied.events.push((code.clone(), events));

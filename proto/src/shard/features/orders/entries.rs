@@ -99,8 +99,8 @@ impl Shard {
             let by = if cause == Cause::Upkeep { &Author::default() } else { act.by };
             self.note_removals(&before, &order, Act { by, ..act });
         }
-        self.orders.insert(act.code, order);
-        self.edit_room_library(act.code, |room| room.cursors.clear());
+        self.features.orders.current.insert(act.code, order);
+        self.library.rooms.edit(act.code, |room| room.cursors.clear());
         events
     }
 }
@@ -108,7 +108,7 @@ impl Shard {
 impl<'a> Update<'a> {
     fn run(shard: &'a mut Shard, order: Order, cause: &Cause, act: Act<'a>) -> Self {
         shard.extend_set_list(act.code, act.times.audible);
-        shard.orders.remove(act.code);
+        shard.features.orders.current.remove(act.code);
         let mut update = Self { shard, act, order, events: Vec::new(), uncopied: None };
         if let Cause::Edit(Some(kind)) = cause {
             update.append_command(kind.clone(), act.by);

@@ -22,7 +22,7 @@ const KEPT_MAX: usize = 200;
 impl Shard {
     /// A room's removed requests, oldest first.
     pub fn removed_requests(&self, code: &RoomCode) -> &[Row] {
-        self.removed.get(code).map_or(&[], |removed| &removed.requests)
+        self.features.orders.removed.get(code).map_or(&[], |removed| &removed.requests)
     }
 
     /// Keeps the requests of `before` that have neither stayed nor been played in `after`.
@@ -84,7 +84,7 @@ impl Shard {
         if rows.is_empty() || !self.owns_requests() {
             return;
         }
-        let mut kept = self.removed.get(code).cloned().unwrap_or_default();
+        let mut kept = self.features.orders.removed.get(code).cloned().unwrap_or_default();
         let ids: BTreeSet<RowId> = rows.iter().map(|row| row.id).collect();
         kept.requests.retain(|row| !ids.contains(&row.id));
         kept.requests.extend(rows);
@@ -93,34 +93,34 @@ impl Shard {
         kept.groups.extend_from_slice(groups);
         kept.groups.retain(|group| used.remove(&group.id));
         // A cluster that is full of them still removes songs.
-        if self.removed.expect_space(code, &kept).is_ok() {
-            self.removed.insert(code, kept);
+        if self.features.orders.removed.expect_space(code, &kept).is_ok() {
+            self.features.orders.removed.insert(code, kept);
         }
     }
 
     /// Drops the removed requests that are back in `order`.
     pub(super) fn forget_removals(&mut self, order: &Order, code: &RoomCode) {
-        let Some(mut kept) = self.removed.get(code).cloned() else { return };
+        let Some(mut kept) = self.features.orders.removed.get(code).cloned() else { return };
         let present: BTreeSet<RowId> = order.requests.iter().map(|row| row.id).collect();
         kept.requests.retain(|row| !present.contains(&row.id));
         match kept.requests.is_empty() {
-            true => self.removed.remove(code),
-            false => self.removed.insert(code, kept),
+            true => self.features.orders.removed.remove(code),
+            false => self.features.orders.removed.insert(code, kept),
         }
     }
 
     /// Makes a room's queue a plain one again. There, rows are named after their entries.
     pub(super) fn drop_order(&mut self, code: &RoomCode) {
         if let Some((order, mut kept)) =
-            self.stored_order(code).zip(self.removed.get(code).cloned())
+            self.stored_order(code).zip(self.features.orders.removed.get(code).cloned())
         {
             for removal in kept.requests.iter_mut().filter_map(|row| row.removal.as_mut()) {
                 let entry = order.entries.iter().find(|(_, row)| Some(**row) == removal.before);
                 removal.before = entry.map(|(id, _)| RowId::Request(id.0)).or(removal.before);
             }
-            self.removed.insert(code, kept);
+            self.features.orders.removed.insert(code, kept);
         }
-        self.orders.remove(code);
+        self.features.orders.current.remove(code);
     }
 
     /// A DJ may undo any removal, and anybody else that of their own request by themselves.
@@ -131,7 +131,7 @@ impl Shard {
     ) -> Result<Vec<Event>, Rejection> {
         let unknown =
             || Rejection::other(ErrorCode::Invalid, "that request was not removed lately");
-        let kept = self.removed.get(act.code).ok_or_else(unknown)?;
+        let kept = self.features.orders.removed.get(act.code).ok_or_else(unknown)?;
         let mut row = kept.row(id).ok_or_else(unknown)?;
         let mut order = self.order_for(act)?;
         self.expect_requests_open(act.code)?;

@@ -117,7 +117,7 @@ impl Shard {
         let cause = if start.now { Cause::Jump } else { Cause::Edit(None) };
         let (mut events, entry) = self.store_with_entry(order, first, cause, act)?;
         events.extend(self.end_station(act.code, act.times));
-        self.cleared.remove(act.code);
+        self.features.orders.cleared.remove(act.code);
         Ok((events, entry))
     }
 
@@ -166,7 +166,7 @@ impl Shard {
     }
 
     fn store_with_entry(&mut self, order: Order, row: RowId, cause: Cause, act: Act<'_>) -> Added {
-        self.orders.expect_space(act.code, &order)?;
+        self.features.orders.current.expect_space(act.code, &order)?;
         let events = self.store_order(order, cause, act);
         let room = &self.rooms[act.code];
         let order = self.stored_order(act.code);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::Parties;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -18,7 +19,7 @@ impl Shard {
     /// What songs are chosen from on a person's behalf: by a radio, autoplay, a mix or the list of all songs.
     pub fn automatic_viewer(&self, person: Option<PersonId>, code: &RoomCode) -> Viewer {
         let mut viewer = self.viewer(person, false, Some(code));
-        if self.has_guests(code) {
+        if has_guests(self, code) {
             viewer.scope = self.for_guests(viewer.scope, code);
         }
         viewer
@@ -34,13 +35,14 @@ impl Shard {
         let own = self.library.all_sources().filter(|(id, source)| {
             self.has_parties() && source.accounts.is_some() && !barred.contains(id)
         });
-        own.map(|(id, source)| (id, source, self.is_open_to(id, code))).collect()
+        own.map(|(id, source)| (id, source, self.features.parties.is_open_to(id, code))).collect()
     }
 
     /// Narrows a scope to what is meant for the guests of a room.
     pub(in crate::shard) fn for_guests(&self, mut scope: Scope, code: &RoomCode) -> Scope {
         for (id, source) in self.library.all_sources().filter(|_| self.has_parties()) {
-            let is_barred = source.accounts.is_some() && !self.is_open_to(id, code);
+            let is_barred =
+                source.accounts.is_some() && !self.features.parties.is_open_to(id, code);
             scope.barred.extend(is_barred.then_some(id));
             if is_barred || source.is_dropped {
                 scope.sources.remove(&Some(id));
@@ -51,7 +53,7 @@ impl Shard {
 
     /// What the automatic songs of a room must be within, whoever started them. `None`: there is no such limit.
     pub(in crate::shard::features) fn party_scope(&self, code: &RoomCode) -> Option<Scope> {
-        let all = self.has_guests(code).then(|| self.own_scope(None, true))?;
+        let all = has_guests(self, code).then(|| self.own_scope(None, true))?;
         Some(self.for_guests(all.clone(), code)).filter(|scope| *scope != all)
     }
 
@@ -65,30 +67,6 @@ impl Shard {
         items.map(|item| scope.includes(item)).max() == Some(false)
     }
 
-    pub(in crate::shard) fn open_sources(
-        &mut self,
-        open: &log::OpenSources,
-        sender: &Sender,
-        times: Times,
-        applied: &mut Applied,
-    ) -> Result<Answer, Rejection> {
-        let code = &RoomCode::parse(&open.room).map_err(Malformed::from)?;
-        self.expect_role(code, &sender.author, Role::Owner)?;
-        let mut named = self.restricted_sources(sender.author.id(), code);
-        named.retain(|(_, source, _)| open.names.contains(&source.name));
-        if open.names.iter().any(|name| named.iter().all(|(_, source, _)| source.name != *name)) {
-            let message = "you have no restricted source of this name; `jam library status` lists the sources";
-            return Err(Rejection::other(ErrorCode::Invalid, message));
-        }
-        let ids = named.into_iter().map(|(id, ..)| id).collect();
-        self.parties.edit(code, |party| party.open = ids);
-        let mut events = self.withdraw_withheld(code, times);
-        // The new revision makes the leader and the clients read the list again.
-        events.push(self.append(code, EventKind::OrderChanged, &Author::upkeep(), times));
-        applied.events.push((code.clone(), events));
-        Ok(Answer::default())
-    }
-
     /// Withdraws the automatic songs that are no longer allowed, because a guest has come or a source has changed.
     pub(in crate::shard) fn settle_parties(
         &mut self,
@@ -100,72 +78,94 @@ impl Shard {
         let joined = applied.events.iter().filter(|(_, events)| events.iter().any(is_join));
         let mut codes: BTreeSet<RoomCode> = joined.map(|(code, _)| code.clone()).collect();
         if has_source_changed {
-            codes.extend(self.parties.0.keys().cloned());
+            codes.extend(self.features.parties.0.keys().cloned());
         }
         for code in codes {
-            let events = self.withdraw_withheld(&code, times.without_lead());
+            let events = withdraw_withheld(self, &code, times.without_lead());
             applied.events.extend((!events.is_empty()).then_some((code, events)));
         }
     }
+}
 
-    fn withdraw_withheld(&mut self, code: &RoomCode, times: Times) -> Vec<Event> {
-        let Some(scope) = self.party_scope(code) else { return Vec::new() };
-        self.hide_seed(code, &scope);
-        if self.stored_order(code).is_some() {
-            let mut update = Applied {
-                events: vec![(code.clone(), Vec::new())],
-                ..Applied::only(Outcome::Nothing)
-            };
-            self.settle_orders(&mut update, times);
-            return update.events.into_iter().flat_map(|(_, events)| events).collect();
-        }
-        let room = &self.rooms[code];
-        let picks =
-            self.library.radio.room(code).map(|it| it.queued(room, times.effective_in(room)));
-        let mut picks = picks.unwrap_or_default();
-        picks.retain(|(_, id)| {
-            room.entry(*id).is_some_and(|it| self.is_track_outside(&scope, it.track))
-        });
-        // The current one goes last, so that none of the others begins.
-        let removals = picks.into_iter().rev().map(|(_, entry)| EventKind::Removed { entry });
-        removals.map(|kind| self.append(code, kind, &Author::upkeep(), times)).collect()
+pub(super) fn open_sources(
+    shard: &mut Shard,
+    open: &log::OpenSources,
+    sender: &Sender,
+    times: Times,
+    applied: &mut Applied,
+) -> Result<Answer, Rejection> {
+    let code = &RoomCode::parse(&open.room).map_err(Malformed::from)?;
+    shard.expect_role(code, &sender.author, Role::Owner)?;
+    let mut named = shard.restricted_sources(sender.author.id(), code);
+    named.retain(|(_, source, _)| open.names.contains(&source.name));
+    if open.names.iter().any(|name| named.iter().all(|(_, source, _)| source.name != *name)) {
+        let message =
+            "you have no restricted source of this name; `jam library status` lists the sources";
+        return Err(Rejection::other(ErrorCode::Invalid, message));
     }
+    let ids = named.into_iter().map(|(id, ..)| id).collect();
+    shard.features.parties.edit(code, |party| party.open = ids);
+    let mut events = withdraw_withheld(shard, code, times);
+    // The new revision makes the leader and the clients read the list again.
+    events.push(shard.append(code, EventKind::OrderChanged, &Author::upkeep(), times));
+    applied.events.push((code.clone(), events));
+    Ok(Answer::default())
+}
 
-    /// A radio is named after its seed. If that is withheld, it goes on as a radio of the whole library.
-    fn hide_seed(&mut self, code: &RoomCode, scope: &Scope) {
-        let is_outside =
-            match self.station(code).and_then(|station| Selection::parse(&station.seed)) {
-                Some(Selection::Song(id)) => {
-                    self.library.item(id).is_some_and(|it| !scope.includes(it))
-                }
-                Some(Selection::Group(group)) => {
-                    !self.library.items_in(group).any(|it| scope.includes(it))
-                }
-                _ => false,
-            };
-        if is_outside && let Some(station) = &mut self.library.radio.room_mut(code).station {
-            (station.seed, station.title) =
-                (Selection::Library.to_string(), "All songs".to_owned());
-        }
+fn withdraw_withheld(shard: &mut Shard, code: &RoomCode, times: Times) -> Vec<Event> {
+    let Some(scope) = shard.party_scope(code) else { return Vec::new() };
+    hide_seed(shard, code, &scope);
+    if shard.stored_order(code).is_some() {
+        let mut update =
+            Applied { events: vec![(code.clone(), Vec::new())], ..Applied::only(Outcome::Nothing) };
+        shard.settle_orders(&mut update, times);
+        return update.events.into_iter().flat_map(|(_, events)| events).collect();
     }
+    let room = &shard.rooms[code];
+    let picks = shard.library.radio.room(code).map(|it| it.queued(room, times.effective_in(room)));
+    let mut picks = picks.unwrap_or_default();
+    picks.retain(|(_, id)| {
+        room.entry(*id).is_some_and(|it| shard.is_track_outside(&scope, it.track))
+    });
+    // The current one goes last, so that none of the others begins.
+    let removals = picks.into_iter().rev().map(|(_, entry)| EventKind::Removed { entry });
+    removals.map(|kind| shard.append(code, kind, &Author::upkeep(), times)).collect()
+}
 
+/// A radio is named after its seed. If that is withheld, it goes on as a radio of the whole library.
+fn hide_seed(shard: &mut Shard, code: &RoomCode, scope: &Scope) {
+    let is_outside = match shard.station(code).and_then(|station| Selection::parse(&station.seed)) {
+        Some(Selection::Song(id)) => shard.library.item(id).is_some_and(|it| !scope.includes(it)),
+        Some(Selection::Group(group)) => {
+            !shard.library.items_in(group).any(|it| scope.includes(it))
+        }
+        _ => false,
+    };
+    if is_outside && let Some(station) = &mut shard.library.radio.room_mut(code).station {
+        (station.seed, station.title) = (Selection::Library.to_string(), "All songs".to_owned());
+    }
+}
+
+fn has_guests(shard: &Shard, code: &RoomCode) -> bool {
+    shard
+        .features
+        .parties
+        .0
+        .get(code)
+        .is_some_and(|party| party.arrivals.keys().any(|id| shard.is_guest(*id)))
+}
+
+impl Parties {
     /// A renamed folder stays open to its rooms.
     pub(in crate::shard) fn open_like(&mut self, new: SourceId, old: SourceId) {
-        for (code, party) in self.parties.0.clone() {
+        for (code, party) in self.0.clone() {
             if party.open.contains(&old) {
-                self.parties.edit(&code, |party| party.open.insert(new));
+                self.edit(&code, |party| party.open.insert(new));
             }
         }
     }
 
-    fn has_guests(&self, code: &RoomCode) -> bool {
-        self.parties
-            .0
-            .get(code)
-            .is_some_and(|party| party.arrivals.keys().any(|id| self.is_guest(*id)))
-    }
-
     fn is_open_to(&self, source: SourceId, code: &RoomCode) -> bool {
-        self.parties.0.get(code).is_some_and(|party| party.open.contains(&source))
+        self.0.get(code).is_some_and(|party| party.open.contains(&source))
     }
 }

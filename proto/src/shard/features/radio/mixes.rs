@@ -3,8 +3,8 @@
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::ids::{TrackId, check_user_name};
-use crate::library::radio::MIX_SONGS_MAX;
-use crate::library::{ItemId, ItemState, Member, Viewer};
+use crate::library::radio::{MIX_SONGS_MAX, Radio};
+use crate::library::{ItemId, ItemState, Library, Member, Viewer};
 use crate::playlists::User;
 use crate::shard::Shard;
 use crate::shard::answers::{Answer, Sender};
@@ -13,9 +13,9 @@ use crate::wire::log::v1 as log;
 const KINDS: [&str; 3] = ["daily", "weekly", "new"];
 const MIXES_OF_A_KIND_MAX: usize = 6;
 
-impl Shard {
+impl Radio {
     /// If two nodes make the mixes of a period at once, the first wins, and both answer with those.
-    pub(in crate::shard) fn store_mixes(
+    pub(super) fn store_mixes(
         &mut self,
         store: &log::StoreMixes,
         sender: &Sender,
@@ -29,15 +29,16 @@ impl Shard {
             return Err(Malformed::Contradiction("mixes beyond their limits").into());
         }
         let user = User::of(&sender.author);
-        let radio = &mut self.library.radio;
-        if radio.mixes(&user, &set.kind).map_or(0, |old| old.until_unix) == store.replaces_unix {
-            let sets = &mut radio.profile_mut(user)?.sets;
+        if self.mixes(&user, &set.kind).map_or(0, |old| old.until_unix) == store.replaces_unix {
+            let sets = &mut self.profile_mut(user)?.sets;
             sets.retain(|old| old.kind != set.kind);
             sets.push(set.clone());
         }
         Ok(Answer::default())
     }
+}
 
+impl Shard {
     /// The songs of one of a viewer's mixes that they can still play.
     pub(in crate::shard) fn mix_members(&self, viewer: &Viewer, id: u64) -> Vec<Member<'_>> {
         let ids = self.library.radio.mix(viewer, id).into_iter().flat_map(|mix| &mix.items);
@@ -46,16 +47,16 @@ impl Shard {
             .map(|item| Member { key: item.id.0.into(), item })
             .collect()
     }
+}
 
-    /// Features belong to items, so they outlast the copy.
-    pub(in crate::shard) fn set_features(
-        &mut self,
-        set: &log::SetFeatures,
-    ) -> Result<Answer, Rejection> {
-        let track = TrackId::from_wire(&set.track).map_err(Malformed::from)?;
-        for id in self.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
-            self.library.radio.features.insert(id, set.features);
-        }
-        Ok(Answer::default())
+/// Features belong to items, so they outlast the copy.
+pub(super) fn set_audio_features(
+    library: &mut Library,
+    set: &log::SetFeatures,
+) -> Result<Answer, Rejection> {
+    let track = TrackId::from_wire(&set.track).map_err(Malformed::from)?;
+    for id in library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
+        library.radio.features.insert(id, set.features);
     }
+    Ok(Answer::default())
 }

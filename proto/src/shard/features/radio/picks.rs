@@ -28,7 +28,7 @@ impl Shard {
     }
 
     /// Answers with the room's revision and the new entry.
-    pub(in crate::shard) fn pick_song(
+    pub(super) fn pick_song(
         &mut self,
         pick: &log::PickSong,
         sender: &Sender,
@@ -99,7 +99,7 @@ impl Shard {
     }
 
     /// Applies the part of a change that concerns automatic songs, around the rest of it.
-    pub(in crate::shard) fn change_room_and_radio(
+    pub(in crate::shard::features) fn change_room_and_radio(
         &mut self,
         change: &log::ChangeRoomLibrary,
         sender: &Sender,

@@ -65,7 +65,7 @@ impl Shard {
             (source.predecessor, source.copies_all) = (Some(predecessor), old.copies_all);
             if !source.is_limited() {
                 (source.accounts, source.regions) = (old.accounts.clone(), old.regions.clone());
-                self.open_like(id, predecessor);
+                self.features.parties.open_like(id, predecessor);
             }
         }
         self.put_source(id, source);
