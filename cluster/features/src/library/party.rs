@@ -1,7 +1,7 @@
 //! The `Party` service: reactions, wish lists, the last song and the recap.
 
 pub mod reactions;
-pub mod views;
+mod views;
 
 use std::sync::Arc;
 

@@ -1,6 +1,5 @@
 //! The first part of an export: all that needs no paging. Its records look like those that `jam --json` lists.
 
-use jam_features::library::party;
 use jam_features::library::playlists::social;
 use jam_people::Requester;
 use jam_proto::author::User;
@@ -34,8 +33,7 @@ impl ExportService {
             None => Vec::new(),
         };
         let state = self.changes.read().await;
-        let region = state.viewer(who.person(), who.operates(&state), None).region().to_string();
-        let (copy, whose) = (state.clone(), User::new(who.person(), &caller.name));
+        let whose = User::new(who.person(), &caller.name);
         let account = if who.is_guest()? { None } else { who.person() };
         let speakers = account.map(|person| state.speaker_list(person).speakers);
         let name = user();
@@ -43,9 +41,9 @@ impl ExportService {
         let identity = identity.map(|it| json!({"issuer": it.issuer, "subject": it.subject}));
         let encode = move || {
             let mut fields = person(me);
-            fields.extend(party::views::export(&copy, &whose));
+            let features = state.export_features(&whose).into_iter();
+            fields.extend(features.map(|(name, value)| (name, json!(value))));
             fields.extend([
-                ("region", json!(region)),
                 ("privacy", json!(privacy)),
                 ("app_passwords", passwords.iter().map(app_password).collect()),
                 ("invites", invites.iter().map(invite).collect()),

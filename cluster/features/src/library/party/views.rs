@@ -10,7 +10,6 @@ use jam_proto::library::{ItemId, Viewer};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::SetListSong;
 use jam_proto::wire::v1::{Recap, RecapSong, Row, Wish};
-use serde_json::{Value, json};
 
 use crate::library::rows;
 
@@ -72,22 +71,6 @@ pub(super) fn wishes(state: &Shard, host: &User) -> Vec<Wish> {
     let mut all: Vec<Wish> = all.collect();
     all.sort_by_key(|wish| Reverse(wish.by.len().max(1)));
     all
-}
-
-/// The fields of a person's data export.
-pub fn export(state: &Shard, user: &User) -> [(&'static str, Value); 3] {
-    let song =
-        |it: &SetListSong| json!({"title": it.title, "artist": it.artist, "upvotes": it.upvotes});
-    let evenings = state.evenings_of(user).into_iter().map(|(code, songs)| {
-        let requests: Vec<Value> = songs.into_iter().map(song).collect();
-        json!({"room": code.to_string(), "requests": requests})
-    });
-    let own = state.wishes_by(user).into_iter();
-    [
-        ("evenings", evenings.collect()),
-        ("wish_list", json!(wishes(state, user))),
-        ("wishes", own.map(|it| json!({"text": it.text, "added_unix": it.added_unix})).collect()),
-    ]
 }
 
 fn name(state: &Shard, person: &str) -> String {
