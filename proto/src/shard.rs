@@ -180,9 +180,9 @@ impl Shard {
             Some(Op::OpenSession(open)) => self.open_session(open, times.aged),
             Some(Op::Command(command)) => self.command(command, times),
             Some(Op::RegisterTrack(register)) => {
-                self.register(register, times.aged).map(Applied::only)
+                self.register_track(register, times.aged).map(Applied::only)
             }
-            Some(Op::ForgetTrack(forget)) => self.forget(forget),
+            Some(Op::ForgetTrack(forget)) => self.forget_track(forget),
             Some(Op::SetDerived(set)) => self.set_derived(set),
             Some(Op::ClockEpoch(epoch)) => self.begin_epoch(epoch, term, times),
             Some(Op::EndOutage(end)) => Ok(self.end_outage(end, times)),
@@ -206,7 +206,7 @@ impl Shard {
         if let Some(Op::RemoveNode(remove)) = &entry.op {
             self.end_rights_of_node(remove.place, times, &mut applied);
         }
-        self.settle_parties(
+        self.settle_guest_access(
             sources.is_some_and(|it| it != self.library.sources),
             times,
             &mut applied,
@@ -217,7 +217,7 @@ impl Shard {
 
     fn raise_level(&mut self, raise: &log::RaiseLevel, times: Times) -> Applied {
         let had_rules = self.has_rules();
-        let had_parties = self.has_parties();
+        let had_household_rules = self.has_household_rules();
         if !self.is_level_held {
             self.level = self.level.max(FeatureLevel(raise.level));
         }
@@ -226,8 +226,8 @@ impl Shard {
             self.rooms.keys().for_each(|code| self.lifetimes.mark_used(code, times.aged));
             applied.events = self.make_guests_members(times);
         }
-        if self.has_parties() && !had_parties {
-            self.begin_parties(times, &mut applied);
+        if self.has_household_rules() && !had_household_rules {
+            self.begin_household_rules(times, &mut applied);
         }
         applied
     }
@@ -239,21 +239,21 @@ impl Shard {
     /// Gives a room its next event, and keeps true all that is counted of rooms.
     fn append(&mut self, code: &RoomCode, kind: EventKind, by: &Author, times: Times) -> Event {
         self.follow_evening(code, &kind, times);
-        self.follow_event(code, &kind, times);
+        self.follow_order(code, &kind, times);
         let room = Arc::make_mut(self.rooms.get_mut(code).expect("the caller has found the room"));
         let before = weight::of(room);
         let mut turnover = Turnover::default();
         let event = room.append(kind, by, times.stamp, times.effective_in(room), &mut turnover);
         self.held = self.held - before + weight::of(room);
-        self.count(code, &turnover, times.aged);
-        self.follow_party(code, &event);
+        self.count_turnover(code, &turnover, times.aged);
+        self.follow_arrivals(code, &event);
         if event.kind == EventKind::Closed {
             self.remove_room(code, times.aged);
         }
         event
     }
 
-    fn count(&mut self, code: &RoomCode, turnover: &Turnover, aged: SharedTime) {
+    fn count_turnover(&mut self, code: &RoomCode, turnover: &Turnover, aged: SharedTime) {
         self.uses.turn_over(code, turnover, aged);
         self.holdings.turn_over(turnover);
     }
@@ -264,7 +264,7 @@ impl Shard {
         term: u64,
         times: Times,
     ) -> Result<Applied, Malformed> {
-        if !self.admits(epoch, term) {
+        if !self.accepts_epoch(epoch, term) {
             return Err(Malformed::Contradiction("a clock epoch that does not follow"));
         }
         let bumped = epoch.epoch > self.epoch.epoch;

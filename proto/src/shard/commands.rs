@@ -167,7 +167,7 @@ impl Shard {
             _ => None,
         };
         let command = self.with_name(code, command)?;
-        let judged = match &*command {
+        let validated = match &*command {
             Command::Member { person, change } => {
                 Ok(room.judge_member(person, *change, self.settings.cap(Cap::Members))?)
             }
@@ -175,23 +175,23 @@ impl Shard {
         };
         let act = Act { code, by: user, times };
         if self.stored_order(code).is_some()
-            && let Some(events) = self.command_order(&command, &judged, act)?
+            && let Some(events) = self.command_order(&command, &validated, act)?
         {
             return Ok(events);
         }
         let room = &self.rooms[code];
-        let mut judged = judged?;
-        judged.iter().try_for_each(|kind| self.expect_confirmed(room, kind))?;
-        if let Some(EventKind::Enqueued { before: before @ None, .. }) = &mut judged {
+        let mut validated = validated?;
+        validated.iter().try_for_each(|kind| self.expect_confirmed(room, kind))?;
+        if let Some(EventKind::Enqueued { before: before @ None, .. }) = &mut validated {
             *before = self.first_background_entry(room, times.effective_in(room));
         }
         if *command == Command::Clear {
-            if self.has_lists() && judged.is_some() {
+            if self.has_lists() && validated.is_some() {
                 self.remember_cleared(act);
             }
             self.library.rooms.edit(code, |room| room.cursors.clear());
         }
-        let Some(kind) = judged else { return Ok(Vec::new()) };
+        let Some(kind) = validated else { return Ok(Vec::new()) };
         self.expect_within_limits(code, &kind, user)?;
         if let EventKind::MemberChanged { person, change: MemberChange::Ban } = &kind {
             let invite = self.invite_ended_by_ban(person, code);
@@ -209,6 +209,6 @@ impl Shard {
         user: &Author,
     ) -> Result<(), Rejection> {
         self.expect_within_quota(code, kind, user)?;
-        weight::added_by(kind).and_then(|more| self.is_full(more)).map_or(Ok(()), Err)
+        weight::added_by(kind).and_then(|more| self.refusal_to_grow(more)).map_or(Ok(()), Err)
     }
 }

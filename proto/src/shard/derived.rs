@@ -29,13 +29,13 @@ impl Blobs {
     }
 
     /// A track is gone. Returns what no other has.
-    pub fn end(&mut self, id: &TrackId, track: &Track) -> Vec<ContentHash> {
+    pub fn remove_track(&mut self, id: &TrackId, track: &Track) -> Vec<ContentHash> {
         self.unrendered.remove(id);
-        self.drop_all(&track.derived)
+        self.release(&track.derived)
     }
 
     /// A track has these no more. Returns those that no other has.
-    pub fn drop_all(&mut self, derived: &[Derived]) -> Vec<ContentHash> {
+    pub fn release(&mut self, derived: &[Derived]) -> Vec<ContentHash> {
         let mut gone = Vec::new();
         for (id, _) in derived.iter().filter_map(read) {
             let Some((_, tracks)) = self.blobs.get_mut(&id) else { continue };

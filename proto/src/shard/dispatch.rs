@@ -3,8 +3,8 @@
 //! One match gives a change both its level and its effect, so a new kind does not compile until it has both.
 
 use super::features::{
-    Feature, Proposal, app_passwords, cursors, deferred, episodes, evenings, lyrics, orders,
-    parties, positions, radio, wishes,
+    Feature, Proposal, app_passwords, cursors, deferred, episodes, evenings, guest_access, lyrics,
+    orders, positions, radio, wishes,
 };
 use super::{Applied, Shard, Times, library};
 use crate::level::FeatureLevel;
@@ -56,7 +56,7 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::RemoveEpisodes(it) => to::<episodes::Episodes>(episodes::Change::Remove(it)),
         Kind::SetLyrics(it) => to::<lyrics::Lyrics>(it),
         Kind::ChangeOrder(it) => to::<orders::RoomOrders>(it),
-        Kind::OpenSources(it) => to::<parties::Parties>(it),
+        Kind::OpenSources(it) => to::<guest_access::GuestAccess>(it),
         Kind::SetPosition(it) => to::<Positions>(positions::Change::Set(it)),
         Kind::ResumeEntry(it) => to::<Positions>(positions::Change::Resume(it)),
         Kind::PickSong(it) => to::<Radio>(radio::Change::Pick(it)),

@@ -14,9 +14,9 @@ pub(super) mod deferred;
 pub(super) mod episodes;
 pub(super) mod evenings;
 mod export;
+pub(super) mod guest_access;
 pub(super) mod lyrics;
 pub(super) mod orders;
-pub(super) mod parties;
 pub(super) mod positions;
 pub(super) mod radio;
 mod regions;
@@ -73,7 +73,7 @@ pub(super) struct Features {
     pub evenings: evenings::Evenings,
     pub wishes: wishes::WishLists,
     pub deferred: deferred::DeferredTracks,
-    pub parties: parties::Parties,
+    pub guest_access: guest_access::GuestAccess,
 }
 
 /// Every feature, in the order of their fields in an export.
@@ -89,7 +89,7 @@ const ALL: &[Hooks] = &[
     Hooks::of::<wishes::WishLists>(),
     Hooks::of::<AccountRegions>(),
     Hooks::of::<deferred::DeferredTracks>(),
-    Hooks::of::<parties::Parties>(),
+    Hooks::of::<guest_access::GuestAccess>(),
 ];
 
 /// The parts of a [`Feature`] that the shard calls for every feature in turn.

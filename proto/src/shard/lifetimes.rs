@@ -109,7 +109,11 @@ impl Shard {
     pub(super) fn remove_room(&mut self, code: &RoomCode, aged: SharedTime) {
         let Some(room) = self.rooms.remove(code) else { return };
         self.held -= weight::of(&room);
-        self.count(code, &Turnover { came: Vec::new(), gone: room.usages().collect() }, aged);
+        self.count_turnover(
+            code,
+            &Turnover { came: Vec::new(), gone: room.usages().collect() },
+            aged,
+        );
         self.holdings.remove_room(&room);
         self.remove_room_from_features(code);
         self.lifetimes.close(code);

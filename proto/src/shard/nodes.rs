@@ -21,11 +21,11 @@ impl Shard {
             return Err(Malformed::Missing("the place"));
         }
         let holder = if replace.holder == 0 { place } else { replace.holder };
-        let holds = self.replacements.get(&place).copied().unwrap_or(place);
-        if holds != holder {
-            return Ok(Outcome::Node(holds));
+        let current = self.replacements.get(&place).copied().unwrap_or(place);
+        if current != holder {
+            return Ok(Outcome::Node(current));
         }
-        Ok(self.give_place(place, holder, place::is_edge(holder)))
+        Ok(self.assign_node_id(place, holder, place::is_edge(holder)))
     }
 
     /// Gives a place to a new node id, unless it has one. The leader has seen to it that no first member has the place.
@@ -34,22 +34,22 @@ impl Shard {
             return Err(Malformed::Missing("the place"));
         }
         Ok(match self.replacement(add.place) {
-            None | Some(VACANT) => self.give_place(add.place, VACANT, add.is_edge),
+            None | Some(VACANT) => self.assign_node_id(add.place, VACANT, add.is_edge),
             Some(waiting) => Outcome::Node(waiting),
         })
     }
 
     /// Vacates a place. Of two removals that each count on the node that the other one removes, only the first one holds.
     pub(super) fn remove_node(&mut self, remove: &log::RemoveNode) -> Outcome {
-        let holds = self.replacement(remove.place).unwrap_or(remove.place);
-        if holds != remove.holder || remove.staying.iter().any(|node| self.is_superseded(*node)) {
-            return Outcome::Node(holds);
+        let current = self.replacement(remove.place).unwrap_or(remove.place);
+        if current != remove.holder || remove.staying.iter().any(|node| self.is_superseded(*node)) {
+            return Outcome::Node(current);
         }
         self.replacements.insert(remove.place, VACANT);
         Outcome::Node(VACANT)
     }
 
-    fn give_place(&mut self, place: u64, holder: u64, is_edge: bool) -> Outcome {
+    fn assign_node_id(&mut self, place: u64, holder: u64, is_edge: bool) -> Outcome {
         let known = [limits::PLACE_MAX, place, holder];
         let least =
             known.into_iter().fold(self.next_node, |next, id| next.max(id.saturating_add(1)));

@@ -19,7 +19,7 @@ impl Shard {
         let origin = Origin::optional(&open.origin)?;
         self.sessions.expire(aged, Some(id));
         if self.level < FeatureLevel::GUARDED {
-            self.sessions.open_first(id, &open.user, aged);
+            self.sessions.open_unguarded(id, &open.user, aged);
             return Ok(Applied::only(Outcome::SessionOpened { existed: None }));
         }
         Ok(match self.sessions.open(id, user, origin, aged) {

@@ -200,7 +200,7 @@ impl Shard {
                 Err(if self.is_closed(code) { Denial::RoomClosed } else { Denial::RoomUnknown })
             }
             Change::Enter { .. } | Change::Accept(_)
-                if self.has_rules() && self.is_full(weight::ENTRY_BYTES).is_some() =>
+                if self.has_rules() && self.refusal_to_grow(weight::ENTRY_BYTES).is_some() =>
             {
                 Err(Denial::at_cap(Cap::StateMib, self.settings.cap(Cap::StateMib)))
             }
@@ -221,7 +221,7 @@ impl Shard {
         let NameChange { was, now, rooms } = change;
         let mut codes = rooms.unwrap_or_else(|| self.rooms_mentioning(&was));
         codes.retain(|code| self.room(code).is_some_and(|room| room.mentions(&was)));
-        let mut told = Vec::new();
+        let mut by_room = Vec::new();
         let cluster = Author::default();
         for code in codes {
             // Listening to a personal room is not recorded, so its idle time starts when it can expire.
@@ -237,9 +237,9 @@ impl Shard {
             events.extend(
                 heir.map(|heir| self.give_role(&code, &heir, Role::Owner, &cluster, times)),
             );
-            told.push((code.clone(), events));
-            if was_owner && self.has_parties() {
-                told.extend(self.close_if_abandoned(&code, times));
+            by_room.push((code.clone(), events));
+            if was_owner && self.has_household_rules() {
+                by_room.extend(self.close_if_abandoned(&code, times));
             }
         }
         // Before the library, because episodes are found by their uploader.
@@ -254,7 +254,7 @@ impl Shard {
             Some(id) if now.is_forgotten() => self.holdings.forget(id),
             Some(_) => {}
         }
-        told
+        by_room
     }
 
     /// A private room without an owner would otherwise open to the operators.
@@ -272,7 +272,7 @@ impl Shard {
 
     /// If this node was removed, ends what `jam host --join` gave it, including its host's role as a DJ.
     pub(super) fn end_rights_of_node(&mut self, node: u64, times: Times, applied: &mut Applied) {
-        if !self.has_parties() || node == 0 || self.replacement(node) != Some(VACANT) {
+        if !self.has_household_rules() || node == 0 || self.replacement(node) != Some(VACANT) {
             return;
         }
         for id in self.people.end_rights_of(node, times.aged) {
@@ -310,7 +310,7 @@ impl Shard {
 
     /// When rooms get rules, each takes in its guests with the roles of their invites.
     pub(super) fn make_guests_members(&mut self, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
-        let mut told = Vec::new();
+        let mut by_room = Vec::new();
         for guest in self.people.clone().iter() {
             for (code, came) in &guest.rooms {
                 if self.room(code).is_some() {
@@ -321,11 +321,11 @@ impl Shard {
                         &guest.author,
                         times.without_lead(),
                     );
-                    told.push((code.clone(), vec![event]));
+                    by_room.push((code.clone(), vec![event]));
                 }
             }
         }
-        told
+        by_room
     }
 
     /// The invite that a ban of this person ends. They could use it to come back as a new guest.

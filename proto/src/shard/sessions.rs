@@ -36,7 +36,7 @@ pub(crate) struct Sessions {
     /// Those without a command, the oldest first.
     never_used: OrdSet<(SharedTime, SessionId)>,
     /// Those with one, by where they came from.
-    used: Origins,
+    by_origin: Origins,
 }
 
 impl Default for Sessions {
@@ -106,7 +106,7 @@ impl Sessions {
             by_id: OrdMap::new(),
             by_use: OrdSet::new(),
             never_used: OrdSet::new(),
-            used: Origins::default(),
+            by_origin: Origins::default(),
         }
     }
 
@@ -143,7 +143,7 @@ impl Sessions {
     }
 
     /// Opens a session by the rules of feature level 0: the least recently used one makes room.
-    pub fn open_first(&mut self, id: SessionId, user: &str, stamp: SharedTime) {
+    pub fn open_unguarded(&mut self, id: SessionId, user: &str, stamp: SharedTime) {
         if self.by_id.contains_key(&id) {
             return;
         }
@@ -162,8 +162,8 @@ impl Sessions {
         let idle = |&(used, id): &(SharedTime, SessionId)| {
             (used <= idle_until).then_some((id, Evicted::Idle))
         };
-        let largest = self.used.largest()?;
-        let of_largest = self.used.oldest_of(largest);
+        let largest = self.by_origin.largest()?;
+        let of_largest = self.by_origin.oldest_of(largest);
         of_largest.as_ref().and_then(idle).or_else(|| {
             // All of them were used of late. That is no reason to close those of others for one more of them.
             if origin == largest { None } else { self.by_use.get_min().and_then(idle) }
@@ -206,9 +206,9 @@ impl Sessions {
         self.by_use.insert((stamp, id));
         if first {
             self.never_used.remove(&(used_before, id));
-            self.used.add(origin, stamp, id);
+            self.by_origin.add(origin, stamp, id);
         } else {
-            self.used.touch(origin, used_before, stamp, id);
+            self.by_origin.touch(origin, used_before, stamp, id);
         }
     }
 
@@ -254,7 +254,7 @@ impl Sessions {
         self.remove(id);
         self.by_use.insert((session.used, id));
         match session.last {
-            Some(_) => self.used.add(session.origin, session.used, id),
+            Some(_) => self.by_origin.add(session.origin, session.used, id),
             None => drop(self.never_used.insert((session.used, id))),
         }
         self.by_id.insert(id, session);
@@ -264,7 +264,7 @@ impl Sessions {
         let Some(session) = self.by_id.remove(&id) else { return };
         self.by_use.remove(&(session.used, id));
         match session.last {
-            Some(_) => self.used.remove(session.origin, session.used, id),
+            Some(_) => self.by_origin.remove(session.origin, session.used, id),
             None => drop(self.never_used.remove(&(session.used, id))),
         }
     }

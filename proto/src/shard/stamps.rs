@@ -40,7 +40,7 @@ impl Shard {
         let mut proposed = within_range(entry.proposed_stamp);
         let mut begins = false;
         if let Some(Op::ClockEpoch(epoch)) = &entry.op
-            && self.admits(epoch, term)
+            && self.accepts_epoch(epoch, term)
         {
             let mut floor = within_range(epoch.floor);
             begins = self.level >= FeatureLevel::GUARDED && epoch.epoch > self.epoch.epoch;
@@ -69,7 +69,7 @@ impl Shard {
 
     /// Whether a clock epoch is taken. From level [`FeatureLevel::GUARDED`] on it follows the one in force or continues it,
     /// and its leader speaks of its own term: a forged one would expire every session and take the clock away for good.
-    pub(super) fn admits(&self, epoch: &log::ClockEpoch, term: u64) -> bool {
+    pub(super) fn accepts_epoch(&self, epoch: &log::ClockEpoch, term: u64) -> bool {
         let follows = self.epoch.epoch..=self.epoch.epoch.saturating_add(1);
         self.level < FeatureLevel::GUARDED || (follows.contains(&epoch.epoch) && epoch.term == term)
     }
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_is_not_taken_moves_no_stamp() {
+    fn a_refused_epoch_does_not_move_the_stamp() {
         let mut shard = guarded();
         let before = shard.last_stamp();
         for (epoch, term) in [(u64::MAX, 1), (3, 1), (2, 7), (0, 1)] {

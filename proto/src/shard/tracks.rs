@@ -14,7 +14,7 @@ use crate::wire::log::v1 as log;
 use crate::wire::v1::Track;
 
 impl Shard {
-    pub(super) fn register(
+    pub(super) fn register_track(
         &mut self,
         register: &log::RegisterTrack,
         stamp: SharedTime,
@@ -31,7 +31,7 @@ impl Shard {
             self.tracks.insert(id, Arc::new(track.clone()));
             self.songs.insert(id, Arc::new(Song::of(id, track)));
             self.derived.add(id, track);
-            self.uses.begin(id, stamp);
+            self.uses.mark_unused(id, stamp);
         }
         // Who registers it has its bytes.
         self.lost.remove(&id);
@@ -41,13 +41,13 @@ impl Shard {
     }
 
     /// The log's order decides: a track that was queued before this entry stays, and one that is queued behind it is gone.
-    pub(super) fn forget(&mut self, forget: &log::ForgetTrack) -> Result<Applied, Malformed> {
+    pub(super) fn forget_track(&mut self, forget: &log::ForgetTrack) -> Result<Applied, Malformed> {
         let id = TrackId::from_wire(&forget.track)?;
         Ok(self.forget_unused(id, SharedTime(forget.unused_before)))
     }
 
     pub(super) fn forget_unused(&mut self, id: TrackId, before: SharedTime) -> Applied {
-        if !self.uses.end(&id, before) {
+        if !self.uses.remove_if_unused(&id, before) {
             return Applied::only(Outcome::Nothing);
         }
         self.forget_copy(id);
@@ -56,7 +56,7 @@ impl Shard {
         self.songs.remove(&id);
         self.people.forget_track(id);
         let track = self.tracks.remove(&id);
-        let mut gone = track.map_or(Vec::new(), |track| self.derived.end(&id, &track));
+        let mut gone = track.map_or(Vec::new(), |track| self.derived.remove_track(&id, &track));
         gone.push(id.into());
         Applied { gone, ..Applied::only(Outcome::Forgotten) }
     }
@@ -73,7 +73,7 @@ impl Shard {
         track.rendered = true;
         // What stays is never gone in between.
         self.derived.add(id, track);
-        let gone = self.derived.drop_all(&before);
+        let gone = self.derived.release(&before);
         Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
     }
 
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_made_of_tracks_is_kept_for_as_long_as_one_of_them_has_it() {
+    fn a_derived_blob_is_kept_while_any_track_has_it() {
         let mut shard = Shard::default();
         let cover = derived("cover", 50);
         register(&mut shard, 1, &[cover.clone(), derived("waveform", 51)]);
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cant_be_is_left_alone() {
+    fn invalid_derived_blobs_change_nothing() {
         let mut shard = Shard::default();
         register(&mut shard, 1, &[]);
         let before = shard.track(&id(1)).cloned();

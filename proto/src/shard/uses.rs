@@ -23,7 +23,7 @@ pub(crate) struct Uses {
 
 impl Uses {
     /// A track was committed, and nobody needs it yet.
-    pub fn begin(&mut self, id: TrackId, since: SharedTime) {
+    pub fn mark_unused(&mut self, id: TrackId, since: SharedTime) {
         if self.rooms_with(id).next().is_none() && !self.pins.contains_key(&id) {
             self.take_unused(&id);
             self.unused.insert(id, since);
@@ -38,7 +38,7 @@ impl Uses {
 
     pub fn unpin(&mut self, id: TrackId, stamp: SharedTime) {
         if count_down(&mut self.pins, &id) {
-            self.begin(id, stamp);
+            self.mark_unused(id, stamp);
         }
     }
 
@@ -61,18 +61,18 @@ impl Uses {
         }
         for &Usage { track, .. } in &turnover.gone {
             if count_down(&mut self.entries, &(track, Some(room.clone()))) {
-                self.begin(track, stamp);
+                self.mark_unused(track, stamp);
             }
         }
     }
 
     /// The track goes, if nobody has needed it since `before` or longer. Whether it does.
-    pub fn end(&mut self, id: &TrackId, before: SharedTime) -> bool {
-        let goes = self.since(id).is_some_and(|since| since <= before);
-        if goes {
+    pub fn remove_if_unused(&mut self, id: &TrackId, before: SharedTime) -> bool {
+        let is_removed = self.since(id).is_some_and(|since| since <= before);
+        if is_removed {
             self.take_unused(id);
         }
-        goes
+        is_removed
     }
 
     /// Since when no entry names it.

@@ -43,7 +43,7 @@ pub(super) fn added_by(kind: &EventKind) -> Option<u64> {
 
 impl Shard {
     /// Why the rooms may not weigh `more` than they do, if they may not.
-    pub(super) fn is_full(&self, more: u64) -> Option<Rejection> {
+    pub(super) fn refusal_to_grow(&self, more: u64) -> Option<Rejection> {
         let is_bounded = self.level >= FeatureLevel::BOUNDED;
         let limit = (self.settings.cap(Cap::StateMib) as u64) << 20;
         (is_bounded && self.held + more > limit).then_some(Rejection::StateFull { limit })
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tag_that_is_too_long_comes_from_no_node() {
+    fn a_track_with_an_overlong_tag_is_ignored() {
         let mut cluster = Cluster::new(FeatureLevel::BOUNDED);
         let long = "x".repeat(limits::TAG_BYTES_MAX + 1);
         assert_eq!(cluster.register(&long, ""), Outcome::Nothing);

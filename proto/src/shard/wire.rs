@@ -100,7 +100,7 @@ impl Shard {
                 return Err(Malformed::Contradiction("a room stands twice"));
             }
             let turnover = Turnover { came: room.usages().collect(), gone: Vec::new() };
-            shard.count(room.code(), &turnover, shard.last_stamp);
+            shard.count_turnover(room.code(), &turnover, shard.last_stamp);
             shard.insert_room(room);
         }
         if shard.has_rules() {
@@ -182,12 +182,12 @@ impl Shard {
             let id = TrackId::from_wire(&wire.track)?;
             let since = convert::instant("since when a track is unused", wire.since)?;
             if self.tracks.contains_key(&id) {
-                self.uses.begin(id, since);
+                self.uses.mark_unused(id, since);
             }
         }
         for id in self.tracks.keys() {
             if self.uses.since(id).is_none() {
-                self.uses.begin(*id, self.aged(self.last_stamp));
+                self.uses.mark_unused(*id, self.aged(self.last_stamp));
             }
         }
         Ok(())

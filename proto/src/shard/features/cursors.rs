@@ -326,8 +326,9 @@ impl Shard {
         let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
         let next = matches!(position, Position::Next);
         let command = Command::Enqueue { track: song.track, next, title: String::new() };
-        let judged = room.judge(self.level, &command, by, Some(song), times.effective_in(room))?;
-        let Some(EventKind::Enqueued { entry, before }) = judged else {
+        let validated =
+            room.judge(self.level, &command, by, Some(song), times.effective_in(room))?;
+        let Some(EventKind::Enqueued { entry, before }) = validated else {
             unreachable!("an enqueue that is not refused makes an entry")
         };
         let before = if let Position::Before(chosen) = position { chosen } else { before };

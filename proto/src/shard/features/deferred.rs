@@ -164,7 +164,7 @@ fn set_deferred(
     let id = TrackId::from_wire(&track.id)?;
     let is_confirmed = shard.song(&id, "").is_some() || shard.is_queued(id);
     let register = log::RegisterTrack { track: Some(track.clone()), holders: Vec::new() };
-    let outcome = shard.register(&register, times.aged)?;
+    let outcome = shard.register_track(&register, times.aged)?;
     if !is_confirmed && shard.tracks.contains_key(&id) {
         shard.features.deferred.0.insert(id);
     }

@@ -66,7 +66,7 @@ fn set_lyrics(shard: &mut Shard, set: &log::SetLyrics) -> Result<Applied, Malfor
     convert::check_derived(&derived)?;
     let before = std::mem::replace(&mut track.derived, derived);
     shard.derived.add(id, track);
-    let gone = shard.derived.drop_all(&before);
+    let gone = shard.derived.release(&before);
     Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
 }
 

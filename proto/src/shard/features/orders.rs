@@ -205,7 +205,7 @@ impl Shard {
     }
 
     /// Follows an event that does not come from the order, just before it is appended.
-    pub(in crate::shard) fn follow_event(
+    pub(in crate::shard) fn follow_order(
         &mut self,
         code: &RoomCode,
         kind: &EventKind,

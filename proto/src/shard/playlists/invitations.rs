@@ -140,7 +140,7 @@ impl Shard {
             return Ok(());
         }
         room.expect_place_for(&author, self.settings.cap(Cap::Members))?;
-        if let Some(full) = self.is_full(weight::ENTRY_BYTES) {
+        if let Some(full) = self.refusal_to_grow(weight::ENTRY_BYTES) {
             return Err(full);
         }
         let role = room.role_of(&author).map_or(role, |has| has.max(role));

@@ -47,7 +47,7 @@ fn open(sessions: &Sessions) -> Vec<u64> {
 }
 
 #[test]
-fn those_never_used_go_first() {
+fn sessions_without_a_command_are_evicted_first() {
     let mut sessions = Sessions::with_limit(3);
     used(&mut sessions, 1, 1, 0);
     sessions.open(id(2), "ann", origin(2), secs(5));
@@ -58,7 +58,7 @@ fn those_never_used_go_first() {
 }
 
 #[test]
-fn then_those_of_the_origin_that_holds_most() {
+fn next_come_those_of_the_origin_with_the_most_sessions() {
     let mut sessions = Sessions::with_limit(4);
     used(&mut sessions, 1, 1, 0);
     used(&mut sessions, 2, 2, 1);
@@ -70,7 +70,7 @@ fn then_those_of_the_origin_that_holds_most() {
 }
 
 #[test]
-fn what_was_used_of_late_stays() {
+fn a_recently_used_session_is_never_evicted() {
     let mut sessions = Sessions::with_limit(3);
     let protected = limits::SESSION_PROTECTED_SECS;
     used(&mut sessions, 1, 1, 0);
@@ -90,10 +90,10 @@ fn what_was_used_of_late_stays() {
 #[test]
 fn below_the_feature_level_the_least_recently_used_goes() {
     let mut sessions = Sessions::with_limit(2);
-    sessions.open_first(id(1), "ann", secs(0));
+    sessions.open_unguarded(id(1), "ann", secs(0));
     sessions.settle(enqueue(id(1), 1), reply(1), secs(1));
-    sessions.open_first(id(2), "ann", secs(2));
-    sessions.open_first(id(3), "ann", secs(3));
+    sessions.open_unguarded(id(2), "ann", secs(2));
+    sessions.open_unguarded(id(3), "ann", secs(3));
     assert_eq!(open(&sessions), [2, 3], "although session 1 was used a moment ago");
 }
 
@@ -119,9 +119,9 @@ struct Row {
 }
 
 #[derive(Default)]
-struct Plain(Vec<Row>);
+struct NaiveSessions(Vec<Row>);
 
-impl Plain {
+impl NaiveSessions {
     fn open(&mut self, id: SessionId, origin: Option<Origin>, stamp: SharedTime) -> Opening {
         if self.0.iter().any(|row| row.id == id) {
             return Opening::Existed;
@@ -172,7 +172,7 @@ fn step() -> impl Strategy<Value = Step> {
 
 /// What the clients of a story do, and what the network does to them.
 #[derive(Clone, Debug)]
-enum Act {
+enum Action {
     /// A client with nothing under way sends a new command; its answer may get lost.
     Send {
         client: usize,
@@ -200,17 +200,17 @@ enum Act {
     },
 }
 
-fn act() -> impl Strategy<Value = Act> {
+fn act() -> impl Strategy<Value = Action> {
     let flag = any::<bool>;
     let client = || 0..3usize;
     prop_oneof![
         6 => (client(), 0..3u8, flag(), flag())
-            .prop_map(|(client, from, lost, opened_twice)| Act::Send { client, from, lost, opened_twice }),
-        6 => (client(), flag()).prop_map(|(client, lost)| Act::Resend { client, lost }),
-        2 => any::<prop::sample::Index>().prop_map(|which| Act::Repeat { which }),
-        3 => (1..9usize, 0..3u8, flag()).prop_map(|(sessions, from, used)| Act::Flood { sessions, from, used }),
+            .prop_map(|(client, from, lost, opened_twice)| Action::Send { client, from, lost, opened_twice }),
+        6 => (client(), flag()).prop_map(|(client, lost)| Action::Resend { client, lost }),
+        2 => any::<prop::sample::Index>().prop_map(|which| Action::Repeat { which }),
+        3 => (1..9usize, 0..3u8, flag()).prop_map(|(sessions, from, used)| Action::Flood { sessions, from, used }),
         3 => prop_oneof![1..30i64, 300..1200i64, Just(limits::SESSION_IDLE_SECS_MAX + 1)]
-            .prop_map(|secs| Act::Wait { secs }),
+            .prop_map(|secs| Action::Wait { secs }),
     ]
 }
 
@@ -222,7 +222,7 @@ struct Story {
     drawn: u64,
     /// By client: its open session and the last number in it.
     open: [Option<(SessionId, u64)>; 3],
-    under_way: [Option<(SessionId, u64)>; 3],
+    in_flight: [Option<(SessionId, u64)>; 3],
     applied: std::collections::BTreeMap<(SessionId, u64), u32>,
     lost: Vec<(SessionId, u64)>,
     /// Openings that arrive once more, and until when.
@@ -231,7 +231,7 @@ struct Story {
 
 /// The answer to one attempt.
 #[derive(PartialEq)]
-enum Answer {
+enum Response {
     Done,
     Refused,
 }
@@ -256,7 +256,7 @@ impl Story {
         }
     }
 
-    fn command(&mut self, session: SessionId, number: u64) -> Answer {
+    fn command(&mut self, session: SessionId, number: u64) -> Response {
         let stamp = self.stamp();
         let request = enqueue(session, number);
         self.table().expire(stamp, Some(session));
@@ -264,10 +264,10 @@ impl Story {
             Admission::New(_) => {
                 *self.applied.entry((session, number)).or_default() += 1;
                 self.table().settle(request, reply(number), stamp);
-                Answer::Done
+                Response::Done
             }
-            Admission::Repeated(_) => Answer::Done,
-            Admission::Refused(_) => Answer::Refused,
+            Admission::Repeated(_) => Response::Done,
+            Admission::Refused(_) => Response::Refused,
         }
     }
 
@@ -286,9 +286,9 @@ impl Story {
         self.open[client] = Some((session, last + 1));
         let answer = self.command(session, last + 1);
         if lost {
-            self.under_way[client] = Some((session, last + 1));
+            self.in_flight[client] = Some((session, last + 1));
             self.lost.push((session, last + 1));
-        } else if answer == Answer::Refused {
+        } else if answer == Response::Refused {
             // Its first attempt was refused, so it was not applied: the next one is a new session's.
             assert_eq!(self.applied.get(&(session, last + 1)), None);
             self.open[client] = None;
@@ -297,31 +297,33 @@ impl Story {
 
     /// The client's command whose answer was lost, once more.
     fn resend(&mut self, client: usize, lost: bool) {
-        let Some((session, number)) = self.under_way[client] else { return };
+        let Some((session, number)) = self.in_flight[client] else { return };
         let answer = self.command(session, number);
         if lost {
             self.lost.push((session, number));
             return;
         }
-        self.under_way[client] = None;
+        self.in_flight[client] = None;
         match answer {
-            Answer::Done => assert_eq!(self.applied[&(session, number)], 1),
+            Response::Done => assert_eq!(self.applied[&(session, number)], 1),
             // Whether it was applied is not known, and it is never sent again.
-            Answer::Refused => self.open[client] = None,
+            Response::Refused => self.open[client] = None,
         }
     }
 
-    fn act(&mut self, act: &Act) {
+    fn act(&mut self, act: &Action) {
         match *act {
-            Act::Send { client, from, lost, opened_twice } if self.under_way[client].is_none() => {
+            Action::Send { client, from, lost, opened_twice }
+                if self.in_flight[client].is_none() =>
+            {
                 self.send(client, from, lost, opened_twice);
             }
-            Act::Resend { client, lost } => self.resend(client, lost),
-            Act::Repeat { which } if !self.lost.is_empty() => {
+            Action::Resend { client, lost } => self.resend(client, lost),
+            Action::Repeat { which } if !self.lost.is_empty() => {
                 let (session, number) = *which.get(&self.lost);
                 self.command(session, number);
             }
-            Act::Flood { sessions, from, used } => {
+            Action::Flood { sessions, from, used } => {
                 for _ in 0..sessions {
                     if let Some(session) = self.open(from)
                         && used
@@ -330,7 +332,7 @@ impl Story {
                     }
                 }
             }
-            Act::Wait { secs } => {
+            Action::Wait { secs } => {
                 self.now += secs;
                 let now = self.now;
                 let arriving: Vec<_> = std::mem::take(&mut self.opens);
@@ -339,7 +341,7 @@ impl Story {
                     self.table().open(session, "ann", None, stamp);
                 }
             }
-            Act::Send { .. } | Act::Repeat { .. } => {}
+            Action::Send { .. } | Action::Repeat { .. } => {}
         }
     }
 }
@@ -348,25 +350,25 @@ proptest! {
     #[test]
     fn the_indexes_agree_with_a_search(steps in prop::collection::vec(step(), 0..120)) {
         let mut sessions = Sessions::with_limit(LIMIT);
-        let mut plain = Plain::default();
+        let mut naive = NaiveSessions::default();
         let mut now = 0;
         for (index, step) in steps.into_iter().enumerate() {
             let stamp = secs(now) + Flicks(index as i64);
             match step {
                 Step::Open { session, from } => prop_assert_eq!(
                     sessions.open(id(session), "ann", origin(from), stamp),
-                    plain.open(id(session), origin(from), stamp)
+                    naive.open(id(session), origin(from), stamp)
                 ),
                 Step::Use { session } => {
                     let number = index as u64 + 1;
-                    if let Some(row) = plain.0.iter_mut().find(|row| row.id == id(session)) {
+                    if let Some(row) = naive.0.iter_mut().find(|row| row.id == id(session)) {
                         (row.used, row.number) = (stamp, number);
                     }
                     sessions.settle(enqueue(id(session), number), reply(number), stamp);
                 }
                 Step::Wait { secs } => now += secs,
             }
-            let mut rows = plain.0.clone();
+            let mut rows = naive.0.clone();
             rows.sort_by_key(|row| row.id);
             let found: Vec<_> = sessions.iter().map(|(id, session)| (*id, session.origin, session.used)).collect();
             let wanted: Vec<_> = rows.iter().map(|row| (row.id, row.origin, row.used)).collect();

@@ -74,7 +74,7 @@ impl Shard {
             (Kind::Drop(drop), ..) if is_left => account.bookmark = mark(room, drop.seen_ms),
             _ if is_left => kinds.push(PAUSED),
             (_, _, Some(bookmark)) if is_new || matches!(change, Kind::Rewind(_)) => {
-                kinds = way_back(room, bookmark, times.effective_in(room));
+                kinds = rewind_events(room, bookmark, times.effective_in(room));
             }
             _ => account.bookmark = bookmark,
         }
@@ -99,7 +99,7 @@ fn mark(room: &Room, seen_ms: i64) -> Option<Bookmark> {
 }
 
 /// The events that pause a room at a bookmark. There are none if somebody has controlled the room since.
-fn way_back(room: &Room, bookmark: Bookmark, now: SharedTime) -> Vec<EventKind> {
+fn rewind_events(room: &Room, bookmark: Bookmark, now: SharedTime) -> Vec<EventKind> {
     let by_person = room.last_action().filter(|last| last.what != Action::PausedNobodyListening);
     if by_person.is_some_and(|last| last.at.as_millis() >= bookmark.seen_ms) {
         return Vec::new();

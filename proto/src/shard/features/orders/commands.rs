@@ -15,19 +15,19 @@ use crate::wire::log::v1::Placement;
 type Changed = Result<Vec<Event>, Rejection>;
 
 impl Shard {
-    /// Applies a command to a room that has an order. `judged` is what it would do to the queue alone.
+    /// Applies a command to a room that has an order. `validated` is what it would do to the queue alone.
     ///
     /// `None`: the command does not concern the order.
     pub(in crate::shard) fn command_order(
         &mut self,
         command: &Command,
-        judged: &Result<Option<EventKind>, Rejection>,
+        validated: &Result<Option<EventKind>, Rejection>,
         act: Act<'_>,
     ) -> Result<Option<Vec<Event>>, Rejection> {
-        let kind = match judged {
+        let kind = match validated {
             // The list may have an earlier song.
             Err(Rejection::NoHistory) => None,
-            judged => judged.clone()?,
+            validated => validated.clone()?,
         };
         let mut order = self.order_for(act)?;
         let row = |entry| {

@@ -65,7 +65,7 @@ impl Shard {
             (source.predecessor, source.copies_all) = (Some(predecessor), old.copies_all);
             if !source.is_limited() {
                 (source.accounts, source.regions) = (old.accounts.clone(), old.regions.clone());
-                self.features.parties.open_like(id, predecessor);
+                self.features.guest_access.open_like(id, predecessor);
             }
         }
         self.put_source(id, source);

@@ -10,7 +10,7 @@ use crate::wire::log::v1::Placement;
 impl Update<'_> {
     /// Runs in every update, since an undone clear or an excerpt that was on its way can bring such songs back.
     pub(super) fn drop_withheld(&mut self) {
-        let Some(scope) = self.shard.party_scope(self.act.code) else { return };
+        let Some(scope) = self.shard.guest_scope(self.act.code) else { return };
         let queue = self.queue();
         let shard = &*self.shard;
         let order = &mut self.order;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Parties;
+use super::GuestAccess;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -33,16 +33,17 @@ impl Shard {
     ) -> Vec<(SourceId, &Source, bool)> {
         let barred = self.viewer(person, false, Some(code)).scope.barred;
         let own = self.library.all_sources().filter(|(id, source)| {
-            self.has_parties() && source.accounts.is_some() && !barred.contains(id)
+            self.has_household_rules() && source.accounts.is_some() && !barred.contains(id)
         });
-        own.map(|(id, source)| (id, source, self.features.parties.is_open_to(id, code))).collect()
+        own.map(|(id, source)| (id, source, self.features.guest_access.is_open_to(id, code)))
+            .collect()
     }
 
     /// Narrows a scope to what is meant for the guests of a room.
     pub(in crate::shard) fn for_guests(&self, mut scope: Scope, code: &RoomCode) -> Scope {
-        for (id, source) in self.library.all_sources().filter(|_| self.has_parties()) {
+        for (id, source) in self.library.all_sources().filter(|_| self.has_household_rules()) {
             let is_barred =
-                source.accounts.is_some() && !self.features.parties.is_open_to(id, code);
+                source.accounts.is_some() && !self.features.guest_access.is_open_to(id, code);
             scope.barred.extend(is_barred.then_some(id));
             if is_barred || source.is_dropped {
                 scope.sources.remove(&Some(id));
@@ -52,7 +53,7 @@ impl Shard {
     }
 
     /// What the automatic songs of a room must be within, whoever started them. `None`: there is no such limit.
-    pub(in crate::shard::features) fn party_scope(&self, code: &RoomCode) -> Option<Scope> {
+    pub(in crate::shard::features) fn guest_scope(&self, code: &RoomCode) -> Option<Scope> {
         let all = has_guests(self, code).then(|| self.own_scope(None, true))?;
         Some(self.for_guests(all.clone(), code)).filter(|scope| *scope != all)
     }
@@ -68,7 +69,7 @@ impl Shard {
     }
 
     /// Withdraws the automatic songs that are no longer allowed, because a guest has come or a source has changed.
-    pub(in crate::shard) fn settle_parties(
+    pub(in crate::shard) fn settle_guest_access(
         &mut self,
         has_source_changed: bool,
         times: Times,
@@ -78,7 +79,7 @@ impl Shard {
         let joined = applied.events.iter().filter(|(_, events)| events.iter().any(is_join));
         let mut codes: BTreeSet<RoomCode> = joined.map(|(code, _)| code.clone()).collect();
         if has_source_changed {
-            codes.extend(self.features.parties.0.keys().cloned());
+            codes.extend(self.features.guest_access.0.keys().cloned());
         }
         for code in codes {
             let events = withdraw_withheld(self, &code, times.without_lead());
@@ -104,7 +105,7 @@ pub(super) fn open_sources(
         return Err(Rejection::other(ErrorCode::Invalid, message));
     }
     let ids = named.into_iter().map(|(id, ..)| id).collect();
-    shard.features.parties.edit(code, |party| party.open = ids);
+    shard.features.guest_access.edit(code, |guests| guests.open = ids);
     let mut events = withdraw_withheld(shard, code, times);
     // The new revision makes the leader and the clients read the list again.
     events.push(shard.append(code, EventKind::OrderChanged, &Author::upkeep(), times));
@@ -113,7 +114,7 @@ pub(super) fn open_sources(
 }
 
 fn withdraw_withheld(shard: &mut Shard, code: &RoomCode, times: Times) -> Vec<Event> {
-    let Some(scope) = shard.party_scope(code) else { return Vec::new() };
+    let Some(scope) = shard.guest_scope(code) else { return Vec::new() };
     hide_seed(shard, code, &scope);
     if shard.stored_order(code).is_some() {
         let mut update =
@@ -149,23 +150,23 @@ fn hide_seed(shard: &mut Shard, code: &RoomCode, scope: &Scope) {
 fn has_guests(shard: &Shard, code: &RoomCode) -> bool {
     shard
         .features
-        .parties
+        .guest_access
         .0
         .get(code)
-        .is_some_and(|party| party.arrivals.keys().any(|id| shard.is_guest(*id)))
+        .is_some_and(|guests| guests.arrivals.keys().any(|id| shard.is_guest(*id)))
 }
 
-impl Parties {
+impl GuestAccess {
     /// A renamed folder stays open to its rooms.
     pub(in crate::shard) fn open_like(&mut self, new: SourceId, old: SourceId) {
-        for (code, party) in self.0.clone() {
-            if party.open.contains(&old) {
-                self.edit(&code, |party| party.open.insert(new));
+        for (code, guests) in self.0.clone() {
+            if guests.open.contains(&old) {
+                self.edit(&code, |guests| guests.open.insert(new));
             }
         }
     }
 
     fn is_open_to(&self, source: SourceId, code: &RoomCode) -> bool {
-        self.0.get(code).is_some_and(|party| party.open.contains(&source))
+        self.0.get(code).is_some_and(|guests| guests.open.contains(&source))
     }
 }

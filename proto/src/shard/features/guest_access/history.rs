@@ -16,8 +16,8 @@ impl Shard {
         code: &RoomCode,
         entry: EntryId,
     ) -> bool {
-        self.arrival(person, code).is_some_and(|(party, arrival)| {
-            party.played.get(&entry).is_some_and(|since| *since <= arrival.revision)
+        self.arrival(person, code).is_some_and(|(guests, arrival)| {
+            guests.played.get(&entry).is_some_and(|since| *since <= arrival.revision)
         })
     }
 
@@ -40,7 +40,7 @@ impl Shard {
     pub fn plays_seen_by(&self, person: Option<PersonId>, code: &RoomCode) -> Vec<Play> {
         let histories = self.plays.room(code).into_iter().flat_map(|room| room.histories());
         let mut plays = Play::merged(histories.flat_map(History::iter));
-        if self.has_parties() && person.is_some_and(|id| self.is_guest(id)) {
+        if self.has_household_rules() && person.is_some_and(|id| self.is_guest(id)) {
             let own = self.plays.history(code, &key_of(&Author::new(person, "")));
             let visit = self.arrival(person, code).zip(self.room_seen_by(person, code));
             plays.retain(|play| {

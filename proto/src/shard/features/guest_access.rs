@@ -24,10 +24,10 @@ use crate::wire::log::v1 as log;
 
 /// Empty below [`FeatureLevel::HOUSEHOLD`].
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(in crate::shard) struct Parties(OrdMap<RoomCode, Party>);
+pub(in crate::shard) struct GuestAccess(OrdMap<RoomCode, RoomGuests>);
 
 #[derive(Clone, Debug, Default, PartialEq)]
-struct Party {
+struct RoomGuests {
     /// The restricted sources that the owner has opened.
     open: BTreeSet<SourceId>,
     /// The members who came as guests. Some may have registered since.
@@ -45,7 +45,7 @@ struct Arrival {
     at: SharedTime,
 }
 
-impl Feature for Parties {
+impl Feature for GuestAccess {
     type Change<'a> = &'a log::OpenSources;
 
     const STORED_SINCE: FeatureLevel = FeatureLevel::HOUSEHOLD;
@@ -62,19 +62,19 @@ impl Feature for Parties {
     }
 
     fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
-        snapshot.parties = shard.features.parties.to_wire();
+        snapshot.parties = shard.features.guest_access.to_wire();
     }
 
     fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
-        shard.features.parties = Self::from_wire(&snapshot.parties)?;
+        shard.features.guest_access = Self::from_wire(&snapshot.parties)?;
         Ok(())
     }
 
-    /// A guest's arrival is erased with the room's event about them: see [`Shard::follow_party`].
+    /// A guest's arrival is erased with the room's event about them: see [`Shard::follow_arrivals`].
     fn rename_or_forget(_: &mut Shard, _: &Author, _: &Author) {}
 
     fn remove_room(shard: &mut Shard, code: &RoomCode) {
-        shard.features.parties.0.remove(code);
+        shard.features.guest_access.0.remove(code);
     }
 
     fn export(_: &Shard, _: &User) -> Vec<Field> {
@@ -83,12 +83,12 @@ impl Feature for Parties {
 }
 
 impl Shard {
-    pub(in crate::shard) fn has_parties(&self) -> bool {
+    pub(in crate::shard) fn has_household_rules(&self) -> bool {
         self.level >= FeatureLevel::HOUSEHOLD
     }
 
     /// When the level rises. It is not known when earlier guests came, so they count as arriving now.
-    pub(in crate::shard) fn begin_parties(&mut self, times: Times, applied: &mut Applied) {
+    pub(in crate::shard) fn begin_household_rules(&mut self, times: Times, applied: &mut Applied) {
         for (code, room) in self.rooms.clone() {
             for id in room.members().into_iter().filter_map(|(member, _)| member.id()) {
                 record_arrival(self, &code, id, times.without_lead().effective_in(&room));
@@ -98,13 +98,13 @@ impl Shard {
                 applied.events.extend(self.close_if_abandoned(&code, times.without_lead()));
             }
         }
-        self.settle_parties(true, times, applied);
+        self.settle_guest_access(true, times, applied);
     }
 
     /// Follows an event that the room has just applied.
-    pub(in crate::shard) fn follow_party(&mut self, code: &RoomCode, event: &Event) {
+    pub(in crate::shard) fn follow_arrivals(&mut self, code: &RoomCode, event: &Event) {
         let left = match &event.kind {
-            _ if !self.has_parties() => None,
+            _ if !self.has_household_rules() => None,
             EventKind::MemberChanged { person, change: MemberChange::Role(_) } => {
                 if let Some(id) = person.id() {
                     record_arrival(self, code, id, event.effective_at);
@@ -114,13 +114,13 @@ impl Shard {
             EventKind::MemberChanged { person, .. } => person.id(),
             EventKind::AuthorChanged { was, now } => was.id().filter(|_| now.is_forgotten()),
             EventKind::WentBack { entry } => {
-                self.features.parties.edit(code, |party| party.played.remove(entry));
+                self.features.guest_access.edit(code, |guests| guests.played.remove(entry));
                 None
             }
             _ => None,
         };
         if let Some(id) = left {
-            self.features.parties.edit(code, |party| party.arrivals.remove(&id));
+            self.features.guest_access.edit(code, |guests| guests.arrivals.remove(&id));
         }
     }
 
@@ -136,16 +136,16 @@ impl Shard {
     /// The song that an invite may reveal: the one that plays, unless it is from a source that is not meant for guests.
     pub fn song_for_invite(&self, code: &RoomCode, now: SharedTime) -> Option<Entry> {
         let sounding =
-            Some(self.room(code)?.at(now)).filter(|it| it.playing && self.has_parties())?;
+            Some(self.room(code)?.at(now)).filter(|it| it.playing && self.has_household_rules())?;
         let scope = self.for_guests(self.own_scope(None, true), code);
         sounding.entry.filter(|entry| !self.is_track_outside(&scope, entry.track))
     }
 
     /// `None`: this person is not a guest of the room.
-    fn arrival(&self, person: Option<PersonId>, code: &RoomCode) -> Option<(&Party, Arrival)> {
+    fn arrival(&self, person: Option<PersonId>, code: &RoomCode) -> Option<(&RoomGuests, Arrival)> {
         let id = person?;
-        let party = self.features.parties.0.get(code)?;
-        Some((party, *party.arrivals.get(&id).filter(|_| self.is_guest(id))?))
+        let guests = self.features.guest_access.0.get(code)?;
+        Some((guests, *guests.arrivals.get(&id).filter(|_| self.is_guest(id))?))
     }
 }
 
@@ -156,10 +156,10 @@ fn record_arrival(shard: &mut Shard, code: &RoomCode, id: PersonId, at: SharedTi
     let room = &shard.rooms[code];
     let revision = room.revision();
     let next_entry = room.next_entry_at(at);
-    shard.features.parties.edit(code, |party| {
-        let since = |entry| (entry, party.played.get(&entry).copied().unwrap_or(revision));
-        party.played = room.history_at(at).iter().map(|entry| since(entry.id)).collect();
-        party.arrivals.insert(id, Arrival { revision, next_entry, at })
+    shard.features.guest_access.edit(code, |guests| {
+        let since = |entry| (entry, guests.played.get(&entry).copied().unwrap_or(revision));
+        guests.played = room.history_at(at).iter().map(|entry| since(entry.id)).collect();
+        guests.arrivals.insert(id, Arrival { revision, next_entry, at })
     });
 }
 
@@ -170,12 +170,12 @@ fn is_used_by_operator(shard: &Shard, room: &Room) -> bool {
     })
 }
 
-impl Parties {
-    fn edit<T>(&mut self, code: &RoomCode, edit: impl FnOnce(&mut Party) -> T) {
-        let mut party = self.0.remove(code).unwrap_or_default();
-        edit(&mut party);
-        if !party.open.is_empty() || !party.arrivals.is_empty() {
-            self.0.insert(code.clone(), party);
+impl GuestAccess {
+    fn edit<T>(&mut self, code: &RoomCode, edit: impl FnOnce(&mut RoomGuests) -> T) {
+        let mut guests = self.0.remove(code).unwrap_or_default();
+        edit(&mut guests);
+        if !guests.open.is_empty() || !guests.arrivals.is_empty() {
+            self.0.insert(code.clone(), guests);
         }
     }
 
@@ -190,21 +190,21 @@ impl Parties {
             entry: entry.0,
             revision: revision.0,
         };
-        let parties = self.0.iter().map(|(code, party)| log::StoredParty {
+        let rooms = self.0.iter().map(|(code, guests)| log::StoredParty {
             room: code.to_string(),
-            open_sources: party.open.iter().map(|id| id.0).collect(),
-            arrivals: party.arrivals.iter().map(arrival).collect(),
-            played: party.played.iter().map(played).collect(),
+            open_sources: guests.open.iter().map(|id| id.0).collect(),
+            arrivals: guests.arrivals.iter().map(arrival).collect(),
+            played: guests.played.iter().map(played).collect(),
         });
-        parties.collect()
+        rooms.collect()
     }
 
     fn from_wire(wire: &[log::StoredParty]) -> Result<Self, Malformed> {
-        let mut parties = Self::default();
+        let mut rooms = Self::default();
         for stored in wire {
-            let mut party = Party::default();
-            party.open.extend(stored.open_sources.iter().copied().map(SourceId));
-            party
+            let mut guests = RoomGuests::default();
+            guests.open.extend(stored.open_sources.iter().copied().map(SourceId));
+            guests
                 .played
                 .extend(stored.played.iter().map(|it| (EntryId(it.entry), Revision(it.revision))));
             for it in &stored.arrivals {
@@ -212,10 +212,10 @@ impl Parties {
                 let next_entry = EntryId(it.next_entry);
                 let arrival =
                     Arrival { revision, next_entry, at: instant("a guest's arrival", it.at)? };
-                party.arrivals.insert(PersonId::from_wire(&it.guest)?, arrival);
+                guests.arrivals.insert(PersonId::from_wire(&it.guest)?, arrival);
             }
-            parties.0.insert(RoomCode::parse(&stored.room)?, party);
+            rooms.0.insert(RoomCode::parse(&stored.room)?, guests);
         }
-        Ok(parties)
+        Ok(rooms)
     }
 }
