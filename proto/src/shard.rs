@@ -1,8 +1,7 @@
 //! A shard: the rooms, sessions and tracks of one Raft group, as a pure function of its log.
 //!
-//! The leader proposes when an entry happened and from when on it may be heard; the log's order
-//! decides. Each entry gets a *stamp* above the one before, and a room's entries take effect in
-//! their order: `effective_at` never falls.
+//! The leader proposes a timestamp for each entry, and the time from which its effect may be heard. The order of the log
+//! overrides both: each entry gets a *stamp* above the previous one, and a room's `effective_at` never decreases.
 
 mod answers;
 mod commands;
@@ -68,8 +67,8 @@ use sessions::Sessions;
 use stamps::Times;
 use uses::Uses;
 
-/// The replicated state machine. A clone shares all that it holds and costs next to nothing, whatever
-/// the number of rooms, so that a snapshot can be encoded and lists be made while entries are applied.
+/// The replicated state machine. A clone shares all data and costs next to nothing, whatever the number of rooms, so that
+/// snapshots can be encoded and lists computed while entries are applied.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Shard {
     /// The rules in force.
@@ -77,7 +76,7 @@ pub struct Shard {
     is_level_held: bool,
     settings: Settings,
     last_stamp: SharedTime,
-    /// By how much stamps went ahead at the beginning of epochs without making anything older: see [`Shard::aged`].
+    /// The sum of the jumps of stamps at the start of epochs that do not count towards expiry: see [`Shard::aged`].
     skipped: Flicks,
     epoch: log::ClockEpoch,
     succession: Succession,
@@ -93,30 +92,30 @@ pub struct Shard {
     speakers: Speakers,
     plays: Plays,
     tracks: OrdMap<TrackId, Arc<Track>>,
-    /// What entries of each committed track share.
+    /// The tags of each committed track, which its queue entries share.
     songs: OrdMap<TrackId, Arc<Song>>,
-    /// What the rooms hold: see [`weight`].
+    /// The weight of all rooms, in bytes: see [`weight`].
     held: u64,
     derived: derived::Blobs,
     uses: Uses,
     /// Committed tracks whose bytes no member has any more.
     lost: OrdSet<TrackId>,
-    /// By place: the node that has it now, or [`VACANT`].
+    /// For each place (the `--id` of a node), the Raft id that has it now, or [`VACANT`].
     replacements: BTreeMap<u64, u64>,
-    /// Above all ids given to replacements; 0: none was given.
+    /// A Raft id above all that were given to replacements, or 0 if none was given.
     next_node: u64,
-    /// By node id.
+    /// The record of each machine, by place.
     machines: OrdMap<u64, log::Machine>,
 }
 
 /// What one log entry did.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Applied {
-    /// For the one who proposed it.
+    /// The answer to the proposer.
     pub outcome: Outcome,
-    /// What watchers of each room hear. A command touches one room at most.
+    /// The events for the watchers of each room. A command touches one room at most.
     pub events: Vec<(RoomCode, Vec<Event>)>,
-    /// Bytes that nobody needs any more: a track's own, and what was made of it.
+    /// Blobs that are no longer needed: a track's own bytes, and those derived from it.
     pub gone: Vec<ContentHash>,
     /// The session that was closed to make room for another one.
     pub evicted: Option<Evicted>,
@@ -127,13 +126,13 @@ pub struct Applied {
 pub enum Outcome {
     /// The session is open.
     SessionOpened {
-        /// Whether it was open before, and so remembers its last command. `None`: below [`FeatureLevel::GUARDED`], where
-        /// it was not told.
+        /// Whether it was already open, and so remembers its last command. `None` below [`FeatureLevel::GUARDED`], which did
+        /// not report this.
         existed: Option<bool>,
     },
-    /// The session was not opened: this many are open, the limit, and none of them may be closed.
+    /// The session was not opened, because this many are open, which is the limit, and none of them may be evicted.
     SessionsFull(usize),
-    /// A room command was applied or judged. Changes without a session answer so too: see [`Answer`].
+    /// A room command was applied or refused. Changes without a session use this outcome too: see [`Answer`].
     Command(Reply),
     /// The committed track: the first one registered under its id wins.
     Track(Track),
@@ -145,13 +144,13 @@ pub enum Outcome {
     Lost,
     /// The clock epoch is in force.
     Epoch,
-    /// The node id that has the place, or [`VACANT`].
+    /// The Raft id that has the place (the `--id` of a node), or [`VACANT`].
     Node(u64),
     /// The feature level in force. It also confirms the change of a setting.
     Level(FeatureLevel),
     /// A change of people was made, or why not.
     People(Result<(), Denial>),
-    /// The entry held nothing to do.
+    /// The entry had no effect to report, or was malformed.
     Nothing,
 }
 
@@ -236,7 +235,7 @@ impl Shard {
         self.level >= FeatureLevel::RULES
     }
 
-    /// Gives a room its next event, and keeps true all that is counted of rooms.
+    /// Appends an event to a room, and updates the features, counts and indexes that depend on rooms.
     fn append(&mut self, code: &RoomCode, kind: EventKind, by: &Author, times: Times) -> Event {
         self.follow_evening(code, &kind, times);
         self.follow_order(code, &kind, times);
@@ -277,7 +276,7 @@ impl Shard {
         };
         let mut applied = Applied::only(Outcome::Epoch);
         if bumped && self.outage().is_none() {
-            // As the stamp was given: its floor may have been cut.
+            // The floor may have been capped when the entry was stamped.
             let floor = within_range(epoch.floor).min(times.stamp);
             applied.events = self.resume_rooms(|_| Some(floor), times);
         }
@@ -303,7 +302,7 @@ impl Shard {
         Ok(Applied { events: vec![(code, vec![event])], ..Applied::only(Outcome::Command(reply)) })
     }
 
-    /// A room, to look at or to share.
+    /// A room. Cloning the `Arc` shares it.
     pub fn room(&self, code: &RoomCode) -> Option<&Arc<Room>> {
         self.rooms.get(code)
     }
@@ -318,7 +317,7 @@ impl Shard {
         self.sessions.origin(session)
     }
 
-    /// Whose an open session is. A person with an id has no name here.
+    /// The user of an open session. A person with an id has no name here.
     pub fn session_user(&self, session: &SessionId) -> Option<&Author> {
         self.sessions.user(session)
     }
@@ -338,7 +337,7 @@ impl Shard {
         &self.epoch
     }
 
-    /// The leaders of the clock epoch in force, in sum.
+    /// A summary of the leaders of the clock epoch in force.
     pub fn succession(&self) -> &Succession {
         &self.succession
     }

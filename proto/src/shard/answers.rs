@@ -1,4 +1,4 @@
-//! Changes that need no session: who asks for them, and how a retry gets the first answer.
+//! Changes that need no session: how their sender is identified, and how a retry gets the original answer.
 
 use imbl::{OrdMap, Vector};
 
@@ -11,15 +11,17 @@ use crate::ids::{DeviceId, EntryId, Revision, check_user_name};
 use crate::people::Kind;
 use crate::wire::log::v1 as log;
 
-/// The answers that are kept. A client retries for seconds, and nodes limit how fast changes come.
+/// How many answers are kept. A client retries only for seconds, and nodes limit the rate of changes.
 const ANSWERS_MAX: usize = 50_000;
 
-/// What a change answers. Each change says what the two numbers mean.
+/// The result of a change that needs no session. It travels in a [`Reply`], as that reply's `revision` and `entry`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Answer {
-    /// Of what was changed.
+    /// The version of the changed object afterwards: the revision of a room or of the playlists, or a source's count of
+    /// batches. It is 0 if the change reports none.
     pub revision: u64,
-    /// A new id, or a count.
+    /// The id of what the change has created, such as a queue entry, an item or a wish, or a count of what it has affected.
+    /// Each change documents which.
     pub value: u64,
 }
 
@@ -28,7 +30,7 @@ pub struct Answer {
 pub(crate) struct Sender {
     /// The default for a node, and for somebody without a login who gave no name.
     pub author: Author,
-    /// `None`: without a login.
+    /// The kind of their account, or `None` without a login.
     pub kind: Option<Kind>,
     pub operates: bool,
 }
@@ -46,7 +48,7 @@ impl Answer {
         Self { revision: 0, value: value.into() }
     }
 
-    /// From the outcome of a change; `None` if it is the outcome of something else.
+    /// Extracts the answer from the outcome of a change. Returns `None` for the outcome of any other operation.
     pub fn from_outcome(outcome: &Outcome) -> Option<Result<Self, Rejection>> {
         let Outcome::Command(reply) = outcome else { return None };
         let answer =
@@ -56,7 +58,7 @@ impl Answer {
 }
 
 impl Sender {
-    /// What identifies them through renames.
+    /// A key for the sender that survives renames.
     pub fn key(&self) -> Author {
         key_of(&self.author)
     }

@@ -1,4 +1,4 @@
-//! A command's way through `apply`: its session, its sender's rights, its room, the limits, and then its events.
+//! Applies a room command: checks its session, its sender's rights, its room and the limits, and then appends its events.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::rules::{Access, MemberChange, Role, Setting};
 use crate::settings::Cap;
 use crate::wire::log::v1 as log;
 
-/// A room that begins as a private one gives its visitors little if it is opened later.
+/// The settings of a room that is created as private. If it is opened later, its visitors get only a guest's rights.
 const PRIVATE: [Setting; 2] = [Setting::Access(Access::Private), Setting::Visitors(Role::Guest)];
 
 impl Shard {
@@ -135,7 +135,7 @@ impl Shard {
         Ok([created].into_iter().chain(settings.iter().map(configure)).collect())
     }
 
-    /// Takes in a room. Its entries are not counted yet.
+    /// Inserts a room. The caller counts its entries.
     pub(super) fn insert_room(&mut self, room: Room) {
         self.held += weight::of(&room);
         self.holdings.add_room(&room);

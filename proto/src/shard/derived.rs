@@ -1,4 +1,4 @@
-//! What was made of tracks: further bytes that the nodes keep, each named by its hash. Tracks may share some, such as the
+//! Derived blobs: data that was computed from tracks, stored by the nodes under its hash. Tracks may share a blob, such as the
 //! cover of an album.
 
 use imbl::{OrdMap, OrdSet};
@@ -6,17 +6,17 @@ use imbl::{OrdMap, OrdSet};
 use crate::ids::{ContentHash, TrackId};
 use crate::wire::v1::{Derived, Track};
 
-/// The bytes that are kept besides the tracks' own.
+/// An index of the derived blobs of all tracks.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Blobs {
-    /// Their length, and how many tracks have them.
+    /// For each blob, its length in bytes and the number of tracks that have it.
     blobs: OrdMap<ContentHash, (u64, u64)>,
     /// Tracks whose renditions are still to be made.
     unrendered: OrdSet<TrackId>,
 }
 
 impl Blobs {
-    /// A track is there, or has more than it had.
+    /// Counts a reference to each derived blob of a track that is new or has changed.
     pub fn add(&mut self, id: TrackId, track: &Track) {
         if track.rendered {
             self.unrendered.remove(&id);
@@ -28,13 +28,13 @@ impl Blobs {
         }
     }
 
-    /// A track is gone. Returns what no other has.
+    /// Removes a track. Returns the blobs that no other track has.
     pub fn remove_track(&mut self, id: &TrackId, track: &Track) -> Vec<ContentHash> {
         self.unrendered.remove(id);
         self.release(&track.derived)
     }
 
-    /// A track has these no more. Returns those that no other has.
+    /// Drops one reference to each of these blobs. Returns those that no track has any more.
     pub fn release(&mut self, derived: &[Derived]) -> Vec<ContentHash> {
         let mut gone = Vec::new();
         for (id, _) in derived.iter().filter_map(read) {
@@ -48,7 +48,7 @@ impl Blobs {
         gone
     }
 
-    /// The length of some bytes, if a track has them.
+    /// The length of a blob, if any track has it.
     pub fn bytes(&self, hash: &ContentHash) -> Option<u64> {
         self.blobs.get(hash).map(|(bytes, _)| *bytes)
     }
@@ -58,13 +58,13 @@ impl Blobs {
         self.unrendered.iter().copied()
     }
 
-    /// All of them, and their lengths.
+    /// All blobs, with their lengths.
     pub fn iter(&self) -> impl Iterator<Item = (&ContentHash, u64)> {
         self.blobs.iter().map(|(id, (bytes, _))| (id, *bytes))
     }
 }
 
-/// What was checked when it came in.
+/// The hash and length of a blob. The hash was validated when it entered the state.
 pub(super) fn read(derived: &Derived) -> Option<(ContentHash, u64)> {
     Some((ContentHash::from_wire(&derived.id).ok()?, derived.bytes))
 }

@@ -1,4 +1,4 @@
-//! Where the library meets tracks, people and rooms.
+//! Applies changes of the library itself, and keeps tracks pinned while its items need them.
 
 mod access;
 mod albums;

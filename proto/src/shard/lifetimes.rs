@@ -1,4 +1,4 @@
-//! How rooms end: when each was last in use, its expiry, and what is left of one that was closed.
+//! The end of rooms: when each was last used, its expiry, and what remains after it is closed.
 
 use imbl::{OrdMap, OrdSet, Vector};
 
@@ -18,7 +18,8 @@ use crate::wire::log::v1 as log;
 pub(super) struct Lifetimes {
     /// When each room was last edited or marked as heard, by [`Shard::aged`].
     pub used: OrdMap<RoomCode, SharedTime>,
-    /// Oldest first. Whoever knew a room is told that it is closed, and nobody makes another one under its code.
+    /// The codes of closed rooms, oldest first. Clients that ask for one learn that it is closed, and no new room gets its
+    /// code.
     pub closed: Vector<RoomCode>,
     closed_index: OrdSet<RoomCode>,
 }
@@ -88,7 +89,7 @@ impl Shard {
         Ok(Applied::only(Outcome::Nothing))
     }
 
-    /// The log's order decides: a room stays that was heard or changed after the leader looked at it.
+    /// Closes an idle room, unless it was heard or changed after the leader proposed this.
     pub(super) fn expire(
         &mut self,
         expire: &log::ExpireRoom,

@@ -1,7 +1,7 @@
 //! Tracks that are marked as lost: no member has their bytes any more.
 //!
-//! A lost track stays in the log's state, since entries name it. No room queues it again, and a new node may vote without
-//! it. Who registers the same bytes again ends the mark.
+//! A lost track stays in the state, because entries refer to it. No room queues it again, and a new node may vote without it.
+//! Registering the same bytes again clears the mark.
 
 use super::{Applied, Outcome, Shard, Times, derived};
 use crate::author::Author;
@@ -23,7 +23,8 @@ impl Shard {
             return Ok(Applied::only(Outcome::Nothing));
         }
         let mut applied = Applied::only(Outcome::Lost);
-        // The rule of this operation's level: a track that it frees is unused since the stamp itself.
+        // This operation keeps the rule of its level: a track that it frees counts as unused from the stamp, not from the aged
+        // stamp.
         let times = Times { aged: times.stamp, ..times };
         for (code, room) in &self.rooms.clone() {
             let remove =
@@ -47,8 +48,8 @@ impl Shard {
         self.lost.iter().copied()
     }
 
-    /// The bytes that every voter holds in the end: those of all tracks that are not lost, and what was made of
-    /// these. Some come twice.
+    /// The blobs that every voter eventually holds: all tracks that are not lost, and their derived blobs. There may be
+    /// duplicates.
     pub fn needed(&self) -> impl Iterator<Item = ContentHash> {
         let kept = self.tracks.iter().filter(|(id, _)| !self.is_lost(id));
         kept.flat_map(|(id, track)| {

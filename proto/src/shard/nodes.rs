@@ -1,4 +1,4 @@
-//! Which node holds which place.
+//! Maps each *place*, the `--id` that an operator gives a node, to the Raft id that holds it now.
 
 use super::{Outcome, Shard};
 use crate::convert::Malformed;
@@ -10,8 +10,8 @@ use crate::{limits, place};
 pub const VACANT: u64 = 0;
 
 impl Shard {
-    /// Gives a place to a node id that was never used, if its latest holder is the one that the request names. Otherwise
-    /// that one was replaced before, and the answer is the latest holder: the same request again changes nothing.
+    /// Gives a place a Raft id that was never used, if the request names its current holder. Otherwise that holder was already
+    /// replaced, and the answer is the current one, so a retry changes nothing.
     pub(super) fn replace_node(
         &mut self,
         replace: &log::ReplaceNode,
@@ -28,7 +28,7 @@ impl Shard {
         Ok(self.assign_node_id(place, holder, place::is_edge(holder)))
     }
 
-    /// Gives a place to a new node id, unless it has one. The leader has seen to it that no first member has the place.
+    /// Gives a place a new Raft id, unless it has one. The leader has checked that no founding member has the place.
     pub(super) fn add_node(&mut self, add: &log::AddNode) -> Result<Outcome, Malformed> {
         if !(1..=limits::PLACE_MAX).contains(&add.place) {
             return Err(Malformed::Missing("the place"));
@@ -39,7 +39,7 @@ impl Shard {
         })
     }
 
-    /// Vacates a place. Of two removals that each count on the node that the other one removes, only the first one holds.
+    /// Vacates a place. If two removals each rely on the node that the other removes, only the first succeeds.
     pub(super) fn remove_node(&mut self, remove: &log::RemoveNode) -> Outcome {
         let current = self.replacement(remove.place).unwrap_or(remove.place);
         if current != remove.holder || remove.staying.iter().any(|node| self.is_superseded(*node)) {
@@ -75,8 +75,8 @@ impl Shard {
         self.replacements.get(&place).copied()
     }
 
-    /// Whether the log gave the place of this node to a later node, or vacated it. A node that is superseded and not in the membership is
-    /// out of the cluster for good: node ids are given once.
+    /// Whether the log has given this node's place to a later node, or vacated it. A superseded node that is not in the
+    /// membership has left the cluster for good, because Raft ids are never reused.
     pub fn is_superseded(&self, node: u64) -> bool {
         if node <= limits::PLACE_MAX {
             return self.replacements.contains_key(&node);

@@ -45,7 +45,7 @@ impl Shard {
         Applied { events, ..Applied::only(Outcome::Nothing) }
     }
 
-    /// Each room that has a floor goes on from what it played at that instant.
+    /// Resumes each room that has a floor from the position that it had at that instant.
     pub(super) fn resume_rooms(
         &mut self,
         floor_of: impl Fn(&RoomCode) -> Option<SharedTime>,
@@ -65,7 +65,7 @@ impl Shard {
     }
 }
 
-/// What was announced for later than `time` stays as it was announced.
+/// Whether a room plays a song at `time`. Events that were announced for a later time count as having taken effect.
 fn plays_at(room: &Room, time: SharedTime) -> bool {
     let sounding = room.at(time.max(room.last_effective()));
     sounding.playing && sounding.entry.is_some()

@@ -1,4 +1,4 @@
-//! Where people meet rooms, sessions and tracks.
+//! Applies changes of people, and their effects on rooms, sessions and tracks.
 
 use super::sessions::Admission;
 use super::{Applied, Outcome, Shard, Times, VACANT, weight};
@@ -31,7 +31,7 @@ impl Shard {
         self.people.key(node).filter(|_| !self.is_superseded(node))
     }
 
-    /// What the log would say to a request now. Changes nothing.
+    /// Checks whether a request would succeed if it were applied now. Changes nothing.
     pub fn try_out(&self, request: Request) -> Result<(), Denial> {
         self.check_references(&request)?;
         let now = self.aged(self.last_stamp);
@@ -63,7 +63,7 @@ impl Shard {
         if let Some(invite) = request.change.used_invite()
             && !self.is_invite_open(invite, self.last_stamp, now_unix)
         {
-            // Ended, not refused: the repeat of a request that came in time still succeeds.
+            // End the invite rather than refuse the request, so that the retry of a request that came in time still succeeds.
             self.people.end_invite(invite, self.aged(self.last_stamp));
         }
         match self.try_out(request) {
@@ -81,13 +81,13 @@ impl Shard {
             && self.people.invite_expires_unix(id).is_none_or(|end| now_unix < end)
     }
 
-    /// Whether a command was judged already, so that the log would only repeat its reply.
+    /// Whether a command was already applied or refused, so that the log would only repeat its reply.
     pub fn is_settled(&self, request: &RoomCommand) -> bool {
         matches!(self.sessions.admit(request), Admission::Repeated(_))
     }
 
-    /// A session takes commands from its own person only, by a device that is logged in. For all others it is not there.
-    /// Also says whose the device is.
+    /// Admits a command only from the session's own person, on a device that is logged in. To anybody else the session appears
+    /// expired. Also returns the device's owner.
     pub(super) fn admit(
         &self,
         request: &RoomCommand,
@@ -139,7 +139,7 @@ impl Shard {
         Ok(Applied { events, ..applied })
     }
 
-    /// What the log would say to a request about an identity now. Changes nothing.
+    /// Checks whether a request about an identity would succeed if it were applied now. Changes nothing.
     ///
     /// # Errors
     /// Among others: `NeedsInvite` for an unknown identity, `NameTaken` for linking one that another account has, and
@@ -292,7 +292,8 @@ impl Shard {
         self.settle_all_picks(applied, times);
     }
 
-    /// Reads all queues only if the rooms that name the person otherwise don't hold all of their entries.
+    /// The rooms that mention a person. It searches all queues only if the rooms that mention them elsewhere do not account for
+    /// all of their entries.
     fn rooms_mentioning(&self, person: &Author) -> Vec<RoomCode> {
         if let Some(id) = person.id() {
             let named: Vec<_> =
@@ -308,7 +309,7 @@ impl Shard {
             .collect()
     }
 
-    /// When rooms get rules, each takes in its guests with the roles of their invites.
+    /// When the level reaches [`FeatureLevel::RULES`], each room's guests become members with the roles of their invites.
     pub(super) fn make_guests_members(&mut self, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
         let mut by_room = Vec::new();
         for guest in self.people.clone().iter() {

@@ -1,4 +1,4 @@
-//! Where playlists and likes meet people and the library.
+//! Applies changes of playlists and likes.
 //!
 //! Each change answers with its revision. `create` also answers with the playlist's id, and the others with an [`Edited`].
 
@@ -48,7 +48,7 @@ struct Edit {
 }
 
 impl Edited {
-    /// From the answer to a change other than `create`.
+    /// Decodes the answer to any change but `create`.
     pub fn from_answer(answer: Answer) -> Self {
         Self { count: answer.value as u32, first_entry: (answer.value >> 32) as u32 }
     }
@@ -105,7 +105,7 @@ impl Shard {
         })
     }
 
-    /// Needs the library.
+    /// Restores the playlists from a snapshot. The library must have been restored already.
     pub(super) fn read_playlists(
         &mut self,
         wire: &log::PlaylistsSnapshot,

@@ -22,7 +22,7 @@ use crate::wire::v1 as wire;
 
 /// Listening that is reported later than this does not count.
 const LATE_MS_MAX: i64 = 7 * 24 * 3600 * 1000;
-/// People without a login get no settings beyond so many in all.
+/// Once this many people have privacy settings, people without a login can store none.
 const PRIVACY_MAX: usize = 100_000;
 
 impl Shard {
@@ -61,7 +61,7 @@ impl Shard {
         })
     }
 
-    /// A person is forgotten.
+    /// Erases a forgotten person's plays and speakers.
     pub(super) fn forget_listening(&mut self, person: &Author) {
         self.plays.forget(person);
         person.id().into_iter().for_each(|id| self.speakers.put(id, Default::default()));
@@ -153,7 +153,7 @@ impl Shard {
         Ok(Answer::of(self.plays.add_outside(&sender.key(), batch, plays, now.as_millis())))
     }
 
-    /// The device's word on the track counts only for an entry that the room has forgotten.
+    /// The item that was heard. The track that the device reports counts only for an entry that the room has forgotten.
     fn item_heard(
         &mut self,
         room: &Room,

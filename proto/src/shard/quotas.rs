@@ -1,4 +1,5 @@
-//! What each person makes the cluster hold, and how much they may. Unverified people have no quota: they could take another name.
+//! Counts each person's rooms and queue entries, and enforces their quotas. Unverified people have no quota, because they could
+//! take another name.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use crate::people::Person;
 use crate::room::{Room, Turnover};
 use crate::rules::{Setting, Switch};
 
-/// An index of the rooms. It has nobody who holds nothing.
+/// The rooms and queue entries of each person. People who have none are left out.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Holdings {
     /// A room counts for its creator, also after a handover: nobody can fill another person's quota.
@@ -64,7 +65,7 @@ impl Holdings {
 }
 
 impl Shard {
-    /// Whether a user's quota has a place for what an event adds.
+    /// Checks that what an event adds fits into the user's quota.
     pub(super) fn expect_within_quota(
         &self,
         code: &RoomCode,
@@ -96,7 +97,7 @@ impl Shard {
         }
     }
 
-    /// The same for one more song. Looks at all uploads of the person.
+    /// Checks that one more upload fits into a person's quota. Looks at all of their uploads.
     pub(super) fn expect_upload_within_quota(
         &self,
         person: &Person,

@@ -1,4 +1,4 @@
-//! The state with which a new cluster goes on from a backup of another one.
+//! The state with which a new cluster starts from the backup of another one.
 
 use super::{Shard, levels};
 use crate::convert::Malformed;
@@ -11,7 +11,7 @@ impl Shard {
     /// Keeps rooms, tracks and accounts, and drops what only the old cluster could vouch for: logins, invites, signing keys,
     /// sessions, votes to skip, and who held which place. A login or an invite may have been withdrawn since the backup.
     ///
-    /// No node has led it yet, and none has its time. So its first leader begins a new clock epoch.
+    /// The new cluster has had no leader, and no node has its shared time, so its first leader begins a new clock epoch.
     ///
     /// # Errors
     /// If this state does not survive its own encoding, which is a bug.
@@ -23,7 +23,7 @@ impl Shard {
         self.forget_guests();
         let mut wire = self.to_wire();
         (wire.sessions, wire.replacements, wire.next_node, wire.machines) = Default::default();
-        // Terms begin anew, and a leader takes an epoch of its own term for its own.
+        // Raft terms restart, and a leader would mistake an old epoch with its term number for its own.
         let epoch = self.epoch.epoch;
         wire.epoch = Some(log::ClockEpoch { epoch, ..Default::default() });
         wire.succession = Some(log::Succession { epoch, ..Default::default() });
@@ -45,7 +45,7 @@ impl Shard {
         Self::from_wire(&wire)
     }
 
-    /// A guest has no way back without the device, and is forgotten with it.
+    /// Guests can log in only with their device, and devices are dropped, so they are forgotten.
     fn forget_guests(&mut self) {
         // Below this level, their requests would go with them.
         if self.has_requests_of_guests() {

@@ -1,4 +1,4 @@
-//! What a person may do with rooms and tracks. This finds the person's role, and [`room::may`] judges by it.
+//! Authorization for rooms and tracks. This finds the person's role, and [`room::may`] checks a command against it.
 //!
 //! Where a function takes an optional id, `None` stands for all unverified people: only a command says which name they go by.
 
@@ -15,7 +15,8 @@ use crate::rules::{Access, Role, Switch};
 use crate::time::SharedTime;
 
 impl Shard {
-    /// Whether a user may send a command that would take effect at `at`. `person`: who that is; `None`: an unverified one.
+    /// Whether a user may send a command that would take effect at `at`. `person` is their record, or `None` if they are
+    /// unverified.
     pub fn may(
         &self,
         person: Option<&Person>,
@@ -110,7 +111,7 @@ impl Shard {
                 && (self.uses.rooms_with(*track).any(may_enter) || is_in_library())
     }
 
-    /// Whether a person may send the cluster one more song of so many bytes.
+    /// Whether a person may upload one more song of this size.
     pub fn may_upload(&self, person: PersonId, bytes: u64) -> Result<(), Denial> {
         let person = self.people.get(person).ok_or(Denial::LoggedOut)?;
         let adds = |room: &Room| match self.role(&person.author, room) {

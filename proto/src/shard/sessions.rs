@@ -1,14 +1,13 @@
-//! Sessions: what makes a retry harmless.
+//! Client sessions, which make retries idempotent.
 //!
-//! A session has one command in flight and numbers them upwards. Its last command and the reply
-//! are kept, so that the same command again gets the same reply and is not applied again. A session that was not used
-//! for a week is closed; a closed session's commands are refused, never applied.
+//! A session has at most one command in flight, and numbers its commands in ascending order. Its last command and reply are
+//! kept, so that a retry gets the same reply and is not applied again. A session that was not used for a week is closed, and
+//! its commands are then refused.
 //!
-//! When as many are open as may be, a session is closed to make room for another one. Those that never had a command
-//! go first, the oldest first: closing one loses no memory of a command. Then those of the origin that holds most, the
-//! least recently used first, so that whoever opens many sessions loses their own. A session that was used within
-//! [`limits::SESSION_PROTECTED_SECS`] may still have a command under way whose retry needs it, so it is never closed
-//! for another one: rather the new one is refused.
+//! At the limit, opening a session evicts another. Sessions that never had a command go first, oldest first, because they
+//! remember nothing. Next come those of the origin that has the most sessions, least recently used first, so that a client that
+//! opens many loses its own. A session that was used within [`limits::SESSION_PROTECTED_SECS`] may still be needed for a retry,
+//! so it is never evicted: the new session is refused instead.
 
 mod origins;
 #[cfg(test)]
@@ -28,14 +27,14 @@ use crate::time::{Flicks, SharedTime};
 /// The open sessions of a shard. The sets are indexes of `by_id`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Sessions {
-    /// So many may be open.
+    /// The most sessions that may be open.
     limit: usize,
     by_id: OrdMap<SessionId, Session>,
-    /// The least recently used one first.
+    /// All sessions, least recently used first.
     by_use: OrdSet<(SharedTime, SessionId)>,
-    /// Those without a command, the oldest first.
+    /// The sessions that never had a command, oldest first.
     never_used: OrdSet<(SharedTime, SessionId)>,
-    /// Those with one, by where they came from.
+    /// The sessions that have had a command.
     by_origin: Origins,
 }
 
@@ -47,16 +46,16 @@ impl Default for Sessions {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Session {
-    /// Without a name if it has an id: that is looked up for each command.
+    /// A user with an id is stored without the name, which is looked up for each command.
     pub user: Author,
-    /// Where its client came from; `None`: not known.
+    /// Where its client came from, if that is known.
     pub origin: Option<Origin>,
     /// Stamp of its last command, or of its opening.
     pub used: SharedTime,
     pub last: Option<Arc<Settled>>,
 }
 
-/// A command that was judged.
+/// A command that was applied or refused, with its reply.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Settled {
     pub number: u64,
@@ -65,24 +64,24 @@ pub(crate) struct Settled {
     pub reply: Reply,
 }
 
-/// What is to be done with a command.
+/// A session's decision about an incoming command.
 pub(crate) enum Admission {
-    /// Judge it, on behalf of this user.
+    /// The command is new. Validate and apply it on behalf of this user.
     New(Author),
-    /// It was judged: this is what became of it.
+    /// The command is a retry, and this was its reply.
     Repeated(Reply),
-    /// It may not be judged.
+    /// The session refuses the command.
     Refused(Rejection),
 }
 
-/// What came of opening a session.
+/// The result of opening a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Opening {
     /// It was open before.
     Existed,
     /// It is open now.
     New { evicted: Option<Evicted> },
-    /// It is not open: this many are, and none of them may be closed.
+    /// It was not opened, because `limit` sessions are open and none may be evicted.
     Full { limit: usize },
 }
 
@@ -96,10 +95,10 @@ pub enum Evicted {
 }
 
 impl Sessions {
-    /// At most so many expired sessions are swept up with one log entry, so that none takes long.
+    /// The most expired sessions that one log entry closes, so that no entry takes long.
     const SWEPT_MAX: usize = 16;
 
-    /// None is open, and at most `limit` will be at one time.
+    /// An empty table for at most `limit` sessions.
     pub fn with_limit(limit: usize) -> Self {
         Self {
             limit,
@@ -142,7 +141,7 @@ impl Sessions {
         Opening::New { evicted }
     }
 
-    /// Opens a session by the rules of feature level 0: the least recently used one makes room.
+    /// Opens a session by the rules of feature level 0, which evict the least recently used session.
     pub fn open_unguarded(&mut self, id: SessionId, user: &str, stamp: SharedTime) {
         if self.by_id.contains_key(&id) {
             return;
@@ -153,7 +152,7 @@ impl Sessions {
         self.insert(id, Session { user: user.into(), origin: None, used: stamp, last: None });
     }
 
-    /// The session that makes room for one from `origin`.
+    /// The session to evict for a new one from `origin`.
     fn victim(&self, origin: Option<Origin>, stamp: SharedTime) -> Option<(SessionId, Evicted)> {
         if let Some(&(_, id)) = self.never_used.get_min() {
             return Some((id, Evicted::NeverUsed));
@@ -165,7 +164,7 @@ impl Sessions {
         let largest = self.by_origin.largest()?;
         let of_largest = self.by_origin.oldest_of(largest);
         of_largest.as_ref().and_then(idle).or_else(|| {
-            // All of them were used of late. That is no reason to close those of others for one more of them.
+            // All sessions of the largest origin were used recently. That origin may not evict those of others.
             if origin == largest { None } else { self.by_use.get_min().and_then(idle) }
         })
     }
@@ -193,7 +192,7 @@ impl Sessions {
         }
     }
 
-    /// Keeps what became of an admitted command.
+    /// Records an admitted command and its reply.
     pub fn settle(&mut self, request: RoomCommand, reply: Reply, stamp: SharedTime) {
         let RoomCommand { session: id, number, room, command } = request;
         let Some(session) = self.by_id.get_mut(&id) else { return };
@@ -212,7 +211,8 @@ impl Sessions {
         }
     }
 
-    /// Closes what was not used for too long by `stamp`; `asked` for certain, the others when it is their turn.
+    /// Closes sessions that have been idle for too long at `stamp`. It always checks `asked`, and sweeps a bounded number of
+    /// others.
     pub fn expire(&mut self, stamp: SharedTime, asked: Option<SessionId>) {
         let kept_from = stamp - Flicks::from_secs(limits::SESSION_IDLE_SECS_MAX);
         for _ in 0..Self::SWEPT_MAX {
@@ -233,7 +233,7 @@ impl Sessions {
         self.by_id.get(id)?.origin
     }
 
-    /// Whose an open session is.
+    /// The user of an open session.
     pub fn user(&self, id: &SessionId) -> Option<&Author> {
         Some(&self.by_id.get(id)?.user)
     }
@@ -249,7 +249,7 @@ impl Sessions {
         self.by_id.iter()
     }
 
-    /// In place of one of the same id.
+    /// Inserts a session, replacing any with the same id.
     pub fn insert(&mut self, id: SessionId, session: Session) {
         self.remove(id);
         self.by_use.insert((session.used, id));

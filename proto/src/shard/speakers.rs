@@ -136,7 +136,7 @@ impl Shard {
         Ok(code)
     }
 
-    /// `known`: the revision at which the speaker last saw itself listed.
+    /// Adds a speaker to an account's list. `known` is the revision at which the speaker last saw itself listed.
     fn attach(
         &self,
         account: &mut AccountSpeakers,
@@ -194,7 +194,7 @@ impl Shard {
         else {
             return Ok(());
         };
-        // One that was asked had its turn at the cap then.
+        // For a speaker that was asked to take the sound, the cap was checked when it was asked.
         if take.also && taker.asked_room != taker.room {
             account.expect_below(self.speakers.cap, &taker.id)?;
         }

@@ -1,4 +1,4 @@
-//! Stamps: when each log entry happened, and by which of them things grow old.
+//! Stamps: the timestamp of each log entry, and the time by which things expire.
 
 use super::Shard;
 use crate::convert::within_range;
@@ -9,18 +9,18 @@ use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 use log::log_entry::Op;
 
-/// An entry's times: given once, here.
+/// The times of a log entry. They are computed once, by [`Shard::stamp`].
 #[derive(Clone, Copy)]
 pub(super) struct Times {
     pub stamp: SharedTime,
-    /// Not before `stamp`, but maybe before what a room has announced already.
+    /// When its effect may be heard. This is not before `stamp`, but may be before an event that a room has already announced.
     pub audible: SharedTime,
     /// The stamp by which things expire: see [`Shard::aged`].
     pub aged: SharedTime,
 }
 
 impl Times {
-    /// For what makes no sound: nobody needs time to get ready for it.
+    /// For a change that is not audible, so that listeners need no time to prepare.
     pub fn without_lead(self) -> Self {
         Self { audible: self.stamp, ..self }
     }
@@ -31,10 +31,10 @@ impl Times {
 }
 
 impl Shard {
-    /// Stamps an entry, above the one before.
+    /// Gives an entry a stamp above the previous one.
     ///
-    /// From level [`FeatureLevel::GUARDED`] on, a new epoch begins at most [`floor::AHEAD_MAX`] after the last stamp, and
-    /// most of what it goes ahead makes nothing older.
+    /// From level [`FeatureLevel::GUARDED`] on, a new epoch begins at most [`floor::AHEAD_MAX`] after the last stamp, and most
+    /// of that jump does not count towards expiry.
     pub(super) fn stamp(&mut self, term: u64, entry: &log::LogEntry) -> Times {
         let before = self.last_stamp;
         let mut proposed = within_range(entry.proposed_stamp);
@@ -67,15 +67,15 @@ impl Shard {
         Times { stamp, audible, aged: self.aged(stamp) }
     }
 
-    /// Whether a clock epoch is taken. From level [`FeatureLevel::GUARDED`] on it follows the one in force or continues it,
-    /// and its leader speaks of its own term: a forged one would expire every session and take the clock away for good.
+    /// Whether a clock epoch is accepted. From level [`FeatureLevel::GUARDED`] on, it must continue or directly follow the one
+    /// in force, and carry its leader's term. A forged epoch would expire every session and break the clock for good.
     pub(super) fn accepts_epoch(&self, epoch: &log::ClockEpoch, term: u64) -> bool {
         let follows = self.epoch.epoch..=self.epoch.epoch.saturating_add(1);
         self.level < FeatureLevel::GUARDED || (follows.contains(&epoch.epoch) && epoch.term == term)
     }
 
-    /// The instant by which things expire: `time` less what stamps went ahead at the beginning of epochs. Sessions, unused
-    /// tracks and whatever else has a grace period keep this, so that a clock that was wrong ends none of them.
+    /// The time by which things expire: `time` minus the skipped part of the jumps at the start of epochs. Sessions, unused
+    /// tracks and all other grace periods use it, so that a wrong clock does not end them.
     pub fn aged(&self, time: SharedTime) -> SharedTime {
         time - self.skipped
     }
@@ -116,7 +116,7 @@ mod tests {
         assert!(matches!(opened, Outcome::SessionOpened { .. }), "{opened:?}");
     }
 
-    /// A command of a room that is not there: only its session matters.
+    /// Sends a command to a room that does not exist, so that only its session matters.
     fn is_expired(shard: &Shard, secs: i64) -> bool {
         let command = crate::command::RoomCommand {
             session: crate::ids::SessionId([1; 16]),
@@ -152,7 +152,7 @@ mod tests {
         assert_eq!(begin(&mut shard, 2, far), Outcome::Epoch);
         assert_eq!(shard.epoch().epoch, 2);
         assert_eq!(shard.last_stamp(), before + floor::AHEAD_MAX + Flicks(1));
-        // One that continues the epoch may be later than that: its clock ran.
+        // An entry that continues the epoch may be later than that, because its leader's clock kept running.
         let term_2 = log::ClockEpoch { epoch: 2, term: 1, ..Default::default() };
         apply(&mut shard, 9 * HOUR, Op::ClockEpoch(term_2));
         assert_eq!(shard.last_stamp(), at(9 * HOUR));

@@ -1,4 +1,4 @@
-//! The tracks of a shard: registered, rendered, and forgotten; and what is to be kept of them.
+//! Registers, renders and forgets tracks, and lists the blobs that nodes must keep.
 
 use std::sync::Arc;
 
@@ -33,14 +33,14 @@ impl Shard {
             self.derived.add(id, track);
             self.uses.mark_unused(id, stamp);
         }
-        // Who registers it has its bytes.
+        // The node that registers it has its bytes.
         self.lost.remove(&id);
         self.features.deferred.remove(&id);
         let committed = self.tracks.get(&id).expect("it is there by now");
         Ok(Outcome::Track(Track::clone(committed)))
     }
 
-    /// The log's order decides: a track that was queued before this entry stays, and one that is queued behind it is gone.
+    /// Forgets an unused track. If it was queued earlier in the log, it stays. A later attempt to queue it finds it gone.
     pub(super) fn forget_track(&mut self, forget: &log::ForgetTrack) -> Result<Applied, Malformed> {
         let id = TrackId::from_wire(&forget.track)?;
         Ok(self.forget_unused(id, SharedTime(forget.unused_before)))
@@ -71,13 +71,13 @@ impl Shard {
         let derived = keeping_lyrics(&track.derived, &set.derived);
         let before = std::mem::replace(&mut track.derived, derived);
         track.rendered = true;
-        // What stays is never gone in between.
+        // Add before releasing, so that a blob in both lists is not reported as gone.
         self.derived.add(id, track);
         let gone = self.derived.release(&before);
         Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
     }
 
-    /// The song of a track that can be queued, under the title that is given with it, if one is.
+    /// The song of a track, if it can be queued. A `title` that is not empty replaces the track's own.
     pub(super) fn song(&self, track: &TrackId, title: &str) -> Option<Arc<Song>> {
         let is_on_majority = !self.is_lost(track) && !self.is_deferred(track);
         let song = self.songs.get(track).filter(|_| is_on_majority)?;
@@ -85,7 +85,7 @@ impl Shard {
         Some(if is_other { Arc::new(song.with_title(title)) } else { Arc::clone(song) })
     }
 
-    /// The length of the bytes of this hash, if they are to be kept: those of a track, or what was made of one.
+    /// The length of a blob that nodes must keep: a track, or a blob derived from one.
     pub fn blob(&self, hash: &ContentHash) -> Option<u64> {
         self.track(&hash.track()).map(|track| track.bytes).or_else(|| self.derived.bytes(hash))
     }
@@ -95,7 +95,7 @@ impl Shard {
         self.derived.unrendered()
     }
 
-    /// A track that these bytes were made of. Looks at all tracks.
+    /// A track from which this blob was derived. Looks at all tracks.
     pub fn made_of(&self, blob: &ContentHash) -> Option<TrackId> {
         self.derived.bytes(blob)?;
         let has = |track: &Track| {
@@ -104,7 +104,7 @@ impl Shard {
         self.tracks().find(|(_, track)| has(track)).map(|(id, _)| *id)
     }
 
-    /// All bytes that are to be kept, and their lengths.
+    /// All blobs that nodes must keep, with their lengths.
     pub fn blobs(&self) -> impl Iterator<Item = (ContentHash, u64)> {
         let originals = self.tracks().map(|(id, track)| (ContentHash::from(*id), track.bytes));
         originals.chain(self.derived.iter().map(|(hash, bytes)| (*hash, bytes)))
@@ -120,7 +120,7 @@ impl Shard {
         self.tracks.iter().map(|(id, track)| (id, track.as_ref()))
     }
 
-    /// Committed tracks that no entry of any room has named since `time` or longer, the one that was left alone first.
+    /// Committed tracks that have been unused since `time` or earlier, the longest unused first.
     pub fn unused_before(&self, time: SharedTime) -> impl Iterator<Item = TrackId> {
         self.uses.unused_before(time)
     }
@@ -197,7 +197,7 @@ mod tests {
         assert!(matches!(&rendered.outcome, Outcome::Track(track) if track.rendered));
         assert_eq!(rendered.gone, [hash(51)]);
         assert_eq!(shard.unrendered().collect::<Vec<_>>(), [id(2)]);
-        // Again, and it came out as other bytes; then as the same.
+        // It is rendered again, first with different bytes and then with the same.
         assert_eq!(set(&mut shard, 1, &[cover.clone(), derived("opus-24", 61)]).gone, [hash(60)]);
         assert_eq!(set(&mut shard, 1, &[cover, derived("opus-24", 61)]).gone, []);
 

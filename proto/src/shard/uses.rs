@@ -1,7 +1,7 @@
-//! Which tracks the rooms still need: entries that are queued, current or in a history.
+//! Reference counts of tracks: by entries that are queued, current or in a history, and by items of the library.
 //!
-//! Counted as entries come and go, so that no command looks at more than its own room. A track that nobody needs keeps the
-//! stamp since when, and the leader may propose to forget it.
+//! The counts change as entries come and go, so that no command looks beyond its own room. For an unused track, the stamp at
+//! which it became unused is kept, and the leader may propose to forget it.
 
 use imbl::{OrdMap, OrdSet};
 
@@ -9,7 +9,7 @@ use crate::ids::{RoomCode, TrackId};
 use crate::room::{Turnover, Usage};
 use crate::time::SharedTime;
 
-/// How often each committed track is needed.
+/// The references to each committed track.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Uses {
     /// How many entries of a room name a track. No key has `None`, which sorts before all rooms.
@@ -22,7 +22,7 @@ pub(crate) struct Uses {
 }
 
 impl Uses {
-    /// A track was committed, and nobody needs it yet.
+    /// Records that a track is unused from `since` on, unless an entry or an item refers to it.
     pub fn mark_unused(&mut self, id: TrackId, since: SharedTime) {
         if self.rooms_with(id).next().is_none() && !self.pins.contains_key(&id) {
             self.take_unused(&id);
@@ -53,7 +53,7 @@ impl Uses {
         self.entries.get(&(id, Some(room.clone()))).copied().unwrap_or(0)
     }
 
-    /// Entries of a room came and went.
+    /// Counts the entries that a room has gained and lost.
     pub fn turn_over(&mut self, room: &RoomCode, turnover: &Turnover, stamp: SharedTime) {
         for &Usage { track, .. } in &turnover.came {
             *self.entries.entry((track, Some(room.clone()))).or_insert(0) += 1;
@@ -66,7 +66,7 @@ impl Uses {
         }
     }
 
-    /// The track goes, if nobody has needed it since `before` or longer. Whether it does.
+    /// Removes a track that has been unused since `before` or earlier. Returns whether it did.
     pub fn remove_if_unused(&mut self, id: &TrackId, before: SharedTime) -> bool {
         let is_removed = self.since(id).is_some_and(|since| since <= before);
         if is_removed {
@@ -75,7 +75,7 @@ impl Uses {
         is_removed
     }
 
-    /// Since when no entry names it.
+    /// Since when a track has been unused.
     pub fn since(&self, id: &TrackId) -> Option<SharedTime> {
         self.unused.get(id).copied()
     }
@@ -85,7 +85,7 @@ impl Uses {
         self.by_age.iter().take_while(move |(since, _)| *since <= time).map(|(_, id)| *id)
     }
 
-    /// All that nobody needs, and since when.
+    /// All unused tracks, each with the stamp at which it became unused.
     pub fn unused(&self) -> impl Iterator<Item = (&TrackId, SharedTime)> {
         self.unused.iter().map(|(id, since)| (id, *since))
     }

@@ -1,12 +1,12 @@
-//! What the rooms make the state hold, in bytes.
+//! The *weight* of rooms: an estimate of their memory, in bytes.
 //!
-//! Every node keeps the whole state in memory, and a restart brings it back. Whoever may create rooms and queue songs
-//! could fill that memory, so from [`FeatureLevel::BOUNDED`] on all rooms together weigh no more than
-//! [`Cap::StateMib`]. The weights are round numbers above what a room and an entry take in memory and in a
-//! snapshot. Pieces of timelines, tracks and sessions are not weighed: they have limits of their own.
+//! Every node keeps the whole state in memory, also after a restart. Anybody who may create rooms and queue songs could fill
+//! that memory, so from [`FeatureLevel::BOUNDED`] on, all rooms together may weigh no more than [`Cap::StateMib`]. The weights
+//! are round numbers above what a room and an entry take in memory and in a snapshot. Pieces of timelines, tracks and sessions
+//! are not weighed, because they have limits of their own.
 //!
-//! Only what people add is refused. A queue that repeats grows by itself, as its songs are remembered and queued again: so the
-//! rooms may come to weigh up to twice as much.
+//! Only additions by people are refused. A repeating queue grows by itself, as its songs enter the history and are queued
+//! again, so the rooms may reach twice the limit.
 
 use super::Shard;
 use crate::command::Rejection;
@@ -16,9 +16,9 @@ use crate::room::Room;
 use crate::rules::MemberChange;
 use crate::settings::Cap;
 
-/// A room without entries, its name included.
+/// The weight of a room without entries, including its name.
 pub const ROOM_BYTES: u64 = 1024;
-/// An entry, without the tags, which it shares with its track. One with a title of its own holds these besides.
+/// The weight of an entry without its tags, which it shares with its track. An entry with its own title also weighs its tags.
 pub const ENTRY_BYTES: u64 = 256;
 
 /// What a room weighs.
@@ -26,7 +26,7 @@ pub(super) fn of(room: &Room) -> u64 {
     ROOM_BYTES + ENTRY_BYTES * room.entries_kept() as u64 + room.own_bytes()
 }
 
-/// About what an event adds to that, if it is one that is refused when the rooms are full.
+/// Roughly the weight that an event adds, if it is of a kind that is refused when the rooms are full.
 pub(super) fn added_by(kind: &EventKind) -> Option<u64> {
     match kind {
         EventKind::Created { .. } => Some(ROOM_BYTES),
@@ -42,15 +42,15 @@ pub(super) fn added_by(kind: &EventKind) -> Option<u64> {
 }
 
 impl Shard {
-    /// Why the rooms may not weigh `more` than they do, if they may not.
+    /// The rejection to give if `more` bytes would take the rooms over their limit.
     pub(super) fn refusal_to_grow(&self, more: u64) -> Option<Rejection> {
         let is_bounded = self.level >= FeatureLevel::BOUNDED;
         let limit = (self.settings.cap(Cap::StateMib) as u64) << 20;
         (is_bounded && self.held + more > limit).then_some(Rejection::StateFull { limit })
     }
 
-    /// What all rooms hold, in bytes; at most [`Cap::StateMib`], save for what was there before that limit and for what
-    /// rooms remember of songs that they repeat.
+    /// The weight of all rooms, in bytes. It is at most [`Cap::StateMib`], except for what predates that limit and for the
+    /// history of repeating queues.
     pub fn held(&self) -> u64 {
         self.held
     }
@@ -131,7 +131,7 @@ mod tests {
             }
         }
 
-        /// As if other rooms held all but `left`.
+        /// Pretends that other rooms use up the limit except for `left` bytes.
         fn leave(&mut self, left: u64) {
             self.shard.held = limits::ROOMS_BYTES_MAX - left;
         }

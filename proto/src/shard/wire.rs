@@ -1,4 +1,4 @@
-//! Shards in snapshots.
+//! Writes a shard to a snapshot, and restores it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -69,8 +69,8 @@ impl Shard {
         snapshot
     }
 
-    /// From a snapshot; one that can't be is refused. The caller refuses one above the feature level of its build: see
-    /// [`crate::level::check_snapshot`].
+    /// Restores a shard, and refuses an inconsistent snapshot. The caller refuses a snapshot above the feature level of its
+    /// build: see [`crate::level::check_snapshot`].
     pub fn from_wire(snapshot: &log::ShardSnapshot) -> Result<Self, Malformed> {
         let mut shard = Self {
             level: FeatureLevel(snapshot.level),
@@ -175,8 +175,8 @@ impl Shard {
         Ok(entry)
     }
 
-    /// What the rooms need is theirs to say. A track that nobody needs and that is not listed is of a version that did not
-    /// count: its grace begins here.
+    /// Restores since when tracks have been unused. References are recounted from the rooms. An unused track that is not listed
+    /// comes from a version that did not record this, so its grace period starts now.
     fn read_unused(&mut self, unused: &[log::UnusedTrack]) -> Result<(), Malformed> {
         for wire in unused {
             let id = TrackId::from_wire(&wire.track)?;

@@ -20,7 +20,7 @@ use crate::shard::{Applied, Outcome, Shard, Times};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1 as log;
 
-/// A copy that was just made or requested is about to be queued.
+/// A copy that was made or requested this recently is about to be queued, so it is not deferred.
 const FRESH: Flicks = Flicks::from_secs(5);
 
 /// Committed tracks that may be on no majority of the voters.

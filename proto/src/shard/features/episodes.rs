@@ -17,9 +17,9 @@ use crate::shard::answers::{Answer, Sender, key_of};
 use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 
-/// Of one person.
+/// The most episodes that one person may keep.
 const EPISODES_MAX: usize = 5_000;
-/// So many episodes of a queue keep their positions in a shuffle. Each takes an event.
+/// The most episodes of a queue that keep their positions in a shuffle. Each takes an event.
 const UNSHUFFLED_MAX: usize = 100;
 
 /// Episodes have no state of their own: each is a hidden item of the library.
@@ -110,7 +110,7 @@ impl Shard {
             .collect()
     }
 
-    /// Moves such entries back to their indexes.
+    /// Moves the entries from [`Self::waiting_episodes`] back to their indexes after a shuffle.
     pub(super) fn unshuffle(
         &mut self,
         code: &RoomCode,

@@ -25,7 +25,7 @@ use crate::shard::answers::Answer;
 use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 
-/// So long a break separates two evenings.
+/// A break of this length separates two evenings.
 const BREAK_SECS: i64 = 6 * 3600;
 
 #[derive(Clone, Copy)]
@@ -109,7 +109,7 @@ impl Shard {
             .is_some_and(|it| now_unix.saturating_sub(it.called_unix) >= BREAK_SECS)
     }
 
-    /// Everything that could put a song behind the last one asks this.
+    /// Refuses if the last song was called. Everything that could queue a song behind the last one checks this.
     pub(in crate::shard) fn expect_requests_open(&self, code: &RoomCode) -> Result<(), Rejection> {
         if !self.are_requests_closed(code) {
             return Ok(());

@@ -22,7 +22,7 @@ use crate::shard::{Applied, Shard, Times};
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
-/// Empty below [`FeatureLevel::HOUSEHOLD`].
+/// What the guests of each room may see. It is empty below [`FeatureLevel::HOUSEHOLD`].
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::shard) struct GuestAccess(OrdMap<RoomCode, RoomGuests>);
 
@@ -87,7 +87,8 @@ impl Shard {
         self.level >= FeatureLevel::HOUSEHOLD
     }
 
-    /// When the level rises. It is not known when earlier guests came, so they count as arriving now.
+    /// Runs when the level reaches [`FeatureLevel::HOUSEHOLD`]. It is not known when earlier guests came, so they count as
+    /// arriving now.
     pub(in crate::shard) fn begin_household_rules(&mut self, times: Times, applied: &mut Applied) {
         for (code, room) in self.rooms.clone() {
             for id in room.members().into_iter().filter_map(|(member, _)| member.id()) {
@@ -141,7 +142,7 @@ impl Shard {
         sounding.entry.filter(|entry| !self.is_track_outside(&scope, entry.track))
     }
 
-    /// `None`: this person is not a guest of the room.
+    /// A guest's arrival in a room, or `None` if this person is not a guest there.
     fn arrival(&self, person: Option<PersonId>, code: &RoomCode) -> Option<(&RoomGuests, Arrival)> {
         let id = person?;
         let guests = self.features.guest_access.0.get(code)?;

@@ -1,4 +1,4 @@
-//! Songs that people missed in the library. A wish list belongs to the host, so it outlasts the room.
+//! Wishes: songs that people did not find in the library. A wish list belongs to the host, so it outlasts the room.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -21,16 +21,16 @@ use crate::wire::log::v1 as log;
 use log::{StoredWish, StoredWishList};
 
 const TEXT_BYTES_MAX: usize = 200;
-/// On one list.
+/// The most wishes on one list.
 const WISHES_MAX: usize = 500;
-/// On somebody else's list.
+/// The most wishes that a person may have on somebody else's list.
 const OWN_WISHES_MAX: usize = 10;
-/// A wish names the first so many people who made it.
+/// The most people that a wish names. Later ones are not recorded.
 const NAMES_MAX: usize = 20;
-/// On all lists; at most 50 MB.
+/// The most wishes on all lists together, which take at most 50 MB.
 const ALL_WISHES_MAX: usize = 20_000;
 
-/// By host. An empty list stays, so that no id is used twice, and counts as one wish.
+/// The wish lists, by host. An empty list stays, so that no id is used twice, and counts as one wish.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::shard) struct WishLists(OrdMap<String, Arc<StoredWishList>>);
 
@@ -211,7 +211,7 @@ impl WishLists {
         Ok(())
     }
 
-    /// Their own list goes. Their wishes stay without their name, since guests are forgotten when they log out.
+    /// Deletes a person's own list. Their wishes stay without their name, because guests are forgotten when they log out.
     fn forget(&mut self, user: &User) {
         let person = user.to_string();
         self.0.remove(&person);

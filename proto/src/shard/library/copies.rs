@@ -134,7 +134,7 @@ impl Shard {
         Answer::of(evicted)
     }
 
-    /// A track is gone. Only items that do not pin it can still name it.
+    /// Clears a forgotten track from its items. Only items that do not pin it can still refer to it.
     pub(in crate::shard) fn forget_copy(&mut self, track: TrackId) {
         for id in self.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
             self.edit_item(id, |item| item.track = None);

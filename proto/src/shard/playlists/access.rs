@@ -24,7 +24,7 @@ impl Shard {
             })
     }
 
-    /// The same for a viewer of the library.
+    /// A playlist that a viewer of the library may read.
     pub fn playlist_seen_by(&self, viewer: &Viewer, id: PlaylistId) -> Option<&Arc<Playlist>> {
         self.playlist_for(&self.acting_as(viewer, self.playlists.lists.get(&id)?), id).ok()
     }
@@ -136,7 +136,8 @@ impl Shard {
             || self.playlists.has_mark(user, &Mark::Playlist(list.id))
     }
 
-    /// A viewer without a login has no name and could claim any, so they count as the best-placed person without one.
+    /// The user that a viewer counts as. A viewer without a login could claim any name, so they count as the unverified person
+    /// with the most rights to the playlist.
     fn acting_as(&self, viewer: &Viewer, list: &Playlist) -> User {
         viewer.person().map(User::Person).unwrap_or_else(|| {
             let follower = self.playlists.followers(Mark::Playlist(list.id)).next();

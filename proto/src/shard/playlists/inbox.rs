@@ -14,7 +14,7 @@ use crate::wire::v1 as wire;
 use log::playlist_change::Kind as Change;
 use log::social_change::Kind;
 
-/// More than an inbox shows. The oldest dismissal gives way.
+/// How many dismissals are kept, which is more than an inbox shows. The oldest is dropped first.
 const DISMISSED_MAX: usize = 500;
 const ID_BYTES_MAX: usize = 40;
 const BLOCKED_MAX: usize = 1_000;

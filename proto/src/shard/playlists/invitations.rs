@@ -190,7 +190,7 @@ impl Shard {
         Ok(())
     }
 
-    /// Returns the sender.
+    /// Checks that an invitation is valid, and returns its sender.
     fn check_invitation(&self, to: &User, it: &StoredInvitation) -> Result<User, Rejection> {
         let sender = User::parse(&it.sender).ok_or(Denial::PersonUnknown)?;
         let inviter = self.invitation_party(&sender)?;

@@ -10,7 +10,7 @@ use crate::playlists::{ENTRIES_MAX, PLAYLISTS_MAX, Playlist, User, Visibility};
 use crate::shard::Shard;
 use crate::wire::log::v1 as log;
 
-/// Only shown. Somebody who takes this name gains no right.
+/// The owner that mirrors are shown with. Somebody who takes this name gains no right.
 pub(super) fn owner() -> User {
     User::Unverified("Subsonic".into())
 }

@@ -97,7 +97,7 @@ impl Shard {
         self.playlists.put_edit_runs(id, Vec::new());
     }
 
-    /// A retry gets another random id.
+    /// Refuses an id that is taken. A retry gets another random id.
     pub(super) fn expect_unused(&self, id: PlaylistId) -> Result<(), Rejection> {
         if id.0 == 0 || self.playlists.lists.contains_key(&id) {
             return Err(Rejection::other(

@@ -1,5 +1,4 @@
-//! Sessions by where their clients came from. Each change and each question takes time in proportion to the logarithm
-//! of the number of sessions.
+//! An index of sessions by their clients' origin. Every operation takes logarithmic time.
 
 use imbl::{OrdMap, OrdSet};
 
@@ -9,15 +8,15 @@ use crate::time::SharedTime;
 /// Sessions by origin, and how many each origin has. Those of unknown origin count as one origin.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Origins {
-    /// The least recently used one of each origin first.
+    /// Within each origin, the least recently used session comes first.
     by_use: OrdSet<(Option<Origin>, SharedTime, SessionId)>,
     counts: OrdMap<Option<Origin>, usize>,
-    /// The same, the origin that has most last.
+    /// The same counts, in ascending order.
     by_count: OrdSet<(usize, Option<Origin>)>,
 }
 
 impl Origins {
-    /// A session that was not among them.
+    /// Adds a session that is not in the index yet.
     pub fn add(&mut self, origin: Option<Origin>, used: SharedTime, id: SessionId) {
         if self.by_use.insert((origin, used, id)).is_none() {
             self.count(origin, |count| count + 1);
@@ -30,7 +29,7 @@ impl Origins {
         }
     }
 
-    /// It was used again.
+    /// Moves a session's last use from `before` to `used`.
     pub fn touch(
         &mut self,
         origin: Option<Origin>,
@@ -42,7 +41,7 @@ impl Origins {
         self.by_use.insert((origin, used, id));
     }
 
-    /// The origin that has most. Among equals the one whose digest is highest: any would do, as long as all nodes agree.
+    /// The origin with the most sessions. The highest digest breaks a tie: any rule would do, as long as all nodes agree.
     pub fn largest(&self) -> Option<Option<Origin>> {
         self.by_count.get_max().map(|&(_, origin)| origin)
     }

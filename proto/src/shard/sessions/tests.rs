@@ -1,5 +1,5 @@
-//! The table of sessions against one that searches all of them, and clients that follow the rules against a network
-//! that loses, repeats and delays.
+//! Compares the session table with a naive model, and runs correct clients over a network that loses, repeats and delays
+//! messages.
 
 use proptest::prelude::*;
 
@@ -80,7 +80,7 @@ fn a_recently_used_session_is_never_evicted() {
         sessions.open(id(4), "ann", origin(3), secs(protected - 1)),
         Opening::Full { limit: 3 }
     );
-    // Session 1 may go now, but not for one more of those who hold most.
+    // Session 1 may be evicted now, but not for the origin that has the most sessions.
     assert_eq!(sessions.open(id(4), "ann", origin(2), secs(protected)), Opening::Full { limit: 3 });
     let opening = sessions.open(id(4), "ann", origin(3), secs(protected));
     assert_eq!(opening, Opening::New { evicted: Some(Evicted::Idle) });
@@ -97,7 +97,7 @@ fn below_the_feature_level_the_least_recently_used_goes() {
     assert_eq!(open(&sessions), [2, 3], "although session 1 was used a moment ago");
 }
 
-/// Why a client opens a session once, and why one with a command under way stays.
+/// This is why a client opens a session only once, and why a session with a command in flight is not evicted.
 #[test]
 fn a_session_that_is_opened_again_remembers_nothing() {
     let mut sessions = Sessions::with_limit(1);
@@ -109,7 +109,7 @@ fn a_session_that_is_opened_again_remembers_nothing() {
     assert!(matches!(sessions.admit(&enqueue(id(1), 1)), Admission::New(_)));
 }
 
-/// A session of the table that searches all of them.
+/// A session in the naive model.
 #[derive(Clone, Debug)]
 struct Row {
     id: SessionId,
@@ -173,14 +173,14 @@ fn step() -> impl Strategy<Value = Step> {
 /// What the clients of a story do, and what the network does to them.
 #[derive(Clone, Debug)]
 enum Action {
-    /// A client with nothing under way sends a new command; its answer may get lost.
+    /// A client with no command in flight sends a new one. Its answer may get lost.
     Send {
         client: usize,
         from: u8,
         lost: bool,
         opened_twice: bool,
     },
-    /// A client sends what is under way once more: a retry, or the next process after a crash.
+    /// A client resends its command in flight, as a retry or from a new process after a crash.
     Resend {
         client: usize,
         lost: bool,
@@ -225,7 +225,7 @@ struct Story {
     in_flight: [Option<(SessionId, u64)>; 3],
     applied: std::collections::BTreeMap<(SessionId, u64), u32>,
     lost: Vec<(SessionId, u64)>,
-    /// Openings that arrive once more, and until when.
+    /// Requests to open a session that will be delivered again, each with its deadline.
     opens: Vec<(SessionId, i64)>,
 }
 
@@ -271,7 +271,7 @@ impl Story {
         }
     }
 
-    /// A client's next command, in the session that it has or in a new one.
+    /// Sends a client's next command, in its open session or in a new one.
     fn send(&mut self, client: usize, from: u8, lost: bool, opened_twice: bool) {
         let (session, last) = match self.open[client] {
             Some(open) => open,
@@ -289,13 +289,13 @@ impl Story {
             self.in_flight[client] = Some((session, last + 1));
             self.lost.push((session, last + 1));
         } else if answer == Response::Refused {
-            // Its first attempt was refused, so it was not applied: the next one is a new session's.
+            // Its first attempt was refused, so it was not applied. The client opens a new session for its next command.
             assert_eq!(self.applied.get(&(session, last + 1)), None);
             self.open[client] = None;
         }
     }
 
-    /// The client's command whose answer was lost, once more.
+    /// Resends the client's command whose answer was lost.
     fn resend(&mut self, client: usize, lost: bool) {
         let Some((session, number)) = self.in_flight[client] else { return };
         let answer = self.command(session, number);

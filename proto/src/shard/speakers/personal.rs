@@ -45,7 +45,7 @@ impl Shard {
         Ok(Answer::default())
     }
 
-    /// `account` has the change, and the stored list does not yet.
+    /// Makes the personal room follow a change of speakers. `account` already has the change, and the stored list does not.
     pub(super) fn follow_in_personal_room(
         &mut self,
         person: PersonId,

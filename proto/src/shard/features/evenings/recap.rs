@@ -90,7 +90,7 @@ pub(super) fn make_recap(
     StoredRecap { name: room.name().to_owned(), called_unix, songs, readers: Vec::new() }
 }
 
-/// A room is about to be closed. Its members keep what they could see.
+/// Reduces the evening of a room that is closing to its recap. Its members can still read the part that they could see.
 pub(super) fn keep_only_recap(shard: &mut Shard, code: &RoomCode) {
     let recap = shard.features.evenings.remove(code).and_then(|evening| evening.recap.clone());
     let Some(mut recap) = recap else { return };

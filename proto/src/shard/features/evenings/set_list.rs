@@ -14,10 +14,10 @@ use crate::shard::{Shard, Times};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1::{RecordPlays, SetListSong};
 
-/// More than a day of music.
+/// The length of a set list, which is more than a day of music.
 const SONGS_MAX: usize = 500;
 const TEXT_BYTES_MAX: usize = 200;
-/// Every listener reports its plays, and one report in so long is enough.
+/// Every listener reports its plays, but one report in this interval is enough to date the set list.
 const DATED_EVERY_SECS: i64 = 60;
 
 impl Shard {
@@ -34,7 +34,8 @@ impl Shard {
         };
         self.extend_set_list(code, until);
         match *kind {
-            // As in the history. It may have been removed because it is not meant for guests.
+            // A removed song leaves the set list, as it leaves the history. It may have been removed because it is not meant
+            // for guests.
             EventKind::Removed { entry }
                 if self
                     .features

@@ -11,7 +11,7 @@ use crate::settings::Cap;
 use crate::shard::Shard;
 use crate::wire::log::v1::{SetListSong, StoredEvening, StoredLastSong, StoredRecap};
 
-/// Round numbers above what each takes in memory.
+/// The weights of a song and of a reader: round numbers above what each takes in memory.
 const SONG_BYTES: u64 = 1024;
 const READER_BYTES: u64 = 128;
 /// Set lists grow by themselves, so they must not use up the rooms' budget. They get this fraction of it in addition.

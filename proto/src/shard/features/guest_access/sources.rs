@@ -58,7 +58,8 @@ impl Shard {
         Some(self.for_guests(all.clone(), code)).filter(|scope| *scope != all)
     }
 
-    /// Identical files share a track, and one that is within the scope is enough.
+    /// Whether all visible items of a track are outside a scope. Identical files share a track, so one item within the scope is
+    /// enough.
     pub(in crate::shard::features) fn is_track_outside(
         &self,
         scope: &Scope,

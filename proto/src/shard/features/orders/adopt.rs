@@ -12,7 +12,7 @@ use crate::time::SharedTime;
 use crate::wire::log::v1::{ListPlan, Placement, RequestGroup};
 
 impl Shard {
-    /// Each entry becomes a request with the entry's number.
+    /// Builds a room's first order. Each queue entry becomes a request with the entry's number.
     pub(super) fn adopt(&self, room: &Room, time: SharedTime) -> Order {
         let queue = room.queue_at(time);
         let radio = self.library.radio.room(room.code());
@@ -46,7 +46,7 @@ impl Shard {
         order
     }
 
-    /// The rest of it follows its last entry.
+    /// Requests the songs of an album that its cursor has not queued yet, behind its last entry.
     fn adopt_album(&self, order: &mut Order, cursor: &Cursor, room: &Room) {
         let plan = &cursor.plan;
         let group = cursor.id.0;
@@ -139,7 +139,7 @@ impl Shard {
         (current, waiting)
     }
 
-    /// In the cursor's order, from its first song on.
+    /// A cursor's songs in its order, from its first song on.
     fn cursor_songs(&self, cursor: &Cursor, room: &Room) -> Vec<Slot> {
         let viewer = self.viewer(cursor.by.id(), false, Some(room.code()));
         let members = Selection::parse(&cursor.plan.selection)

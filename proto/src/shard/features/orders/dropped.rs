@@ -78,7 +78,7 @@ impl Shard {
         Ok(())
     }
 
-    /// False: the list can't go on.
+    /// Removes the songs of dropped folders from an order's list. Returns `false` if the list can't go on.
     fn remove_dropped_from_list(&self, code: &RoomCode, order: &mut Order) -> bool {
         let Some(list) = order.list() else { return true };
         let members = self.list_members(&self.list_viewer(code, list), list, false).into_iter();

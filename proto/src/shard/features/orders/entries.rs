@@ -31,7 +31,8 @@ pub(super) enum Cause {
     Jump,
 }
 
-/// The order is out of the shard meanwhile, so that it does not follow its own events.
+/// One update of a room's queue from its order. The order is taken out of the shard meanwhile, so that it does not follow its
+/// own events.
 struct Update<'a> {
     shard: &'a mut Shard,
     act: Act<'a>,

@@ -16,7 +16,7 @@ use crate::rules::Role;
 use crate::shard::Shard;
 use crate::wire::log::v1::{Placement, RequestGroup};
 
-/// For each room. The terminal removes at most so many with one key.
+/// The most removed requests that are kept for each room. The terminal removes at most this many with one key.
 const KEPT_MAX: usize = 200;
 
 impl Shard {
@@ -44,7 +44,7 @@ impl Shard {
         self.keep_removed(removed, &before.groups, act.code);
     }
 
-    /// The same for an event that a room without an order is about to get.
+    /// Keeps the requests that an event is about to remove from a room without an order.
     pub(in crate::shard) fn note_removed_entries(&mut self, kind: &EventKind, act: Act<'_>) {
         if !self.owns_requests() || self.stored_order(act.code).is_some() {
             return;
@@ -169,7 +169,8 @@ fn removed_row(row: Row, before: Option<RowId>, by: &Author) -> Row {
     Row { removal: Some(Box::new(Removal { by, before })), ..row }
 }
 
-/// Ahead of the first of its followers that is still waiting. If they have begun to play, that is ahead of all.
+/// Where a restored request goes: ahead of the first of its followers that is still waiting. If they have begun to play, it
+/// goes ahead of all.
 fn former_position(row: &Row, removed: &Order, order: &Order) -> usize {
     let follower_of = |row: &Row| row.removal.as_ref().and_then(|removal| removal.before);
     let mut follower = follower_of(row);

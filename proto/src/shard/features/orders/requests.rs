@@ -20,7 +20,7 @@ use crate::wire::log::v1 as log;
 pub(in crate::shard) type Added = Result<(Vec<Event>, EntryId), Rejection>;
 
 impl Shard {
-    /// The caller has checked the right to add it.
+    /// Adds one song to a room's requests. The caller has checked the right to add it.
     pub(in crate::shard::features) fn request_song(
         &mut self,
         song: &Arc<Song>,

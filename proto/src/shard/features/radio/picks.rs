@@ -132,7 +132,8 @@ impl Shard {
         }
     }
 
-    /// Moves rather than inserts, since fair turns leave a moved entry where it is and go on sorting the others.
+    /// Withdraws a room's picks if they no longer belong there, or else keeps them last. It moves rather than inserts, because
+    /// fair turns leave a moved entry where it is and go on sorting the others.
     fn settle_picks(&mut self, code: &RoomCode, times: Times) -> Vec<Event> {
         if self.station(code).is_some_and(|it| self.expect_role(code, &it.by, Role::Dj).is_err()) {
             return self.end_station(code, times);

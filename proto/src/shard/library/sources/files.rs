@@ -7,7 +7,7 @@ use crate::shard::Shard;
 use crate::wire::log::v1::CopyState;
 
 impl Shard {
-    /// A scan has matched a file to an item.
+    /// Updates an item with the file that a scan has matched to it.
     pub(super) fn follow_file(&mut self, id: ItemId, found: &Item) {
         let Some(old) = self.library.item(id).filter(|it| it.source.is_some()).cloned() else {
             return;
@@ -103,7 +103,7 @@ impl Shard {
     }
 }
 
-/// Where both are available; `None`: nowhere.
+/// The regions in which both are available, or `None` if there are none.
 fn common(one: &Regions, other: &Regions) -> Option<Regions> {
     if one.is_empty() || other.is_empty() {
         return Some(one.max(other).clone());

@@ -13,7 +13,7 @@ use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 use log::folder_change::Kind;
 
-/// So many songs that move at once are a part of a collection, whatever the size of their new source.
+/// If this many songs move at once, they count as part of a collection, whatever the size of their new source.
 const SPLIT_SONGS: usize = 100;
 
 impl Shard {
