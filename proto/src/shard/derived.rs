@@ -9,10 +9,16 @@ use crate::wire::v1::{Derived, Track};
 /// An index of the derived blobs of all tracks.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Blobs {
-    /// For each blob, its length in bytes and the number of tracks that have it.
-    blobs: OrdMap<ContentHash, (u64, u64)>,
+    blobs: OrdMap<ContentHash, Blob>,
     /// Tracks whose renditions are still to be made.
     unrendered: OrdSet<TrackId>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Blob {
+    bytes: u64,
+    /// How many tracks have it.
+    tracks: u64,
 }
 
 impl Blobs {
@@ -24,7 +30,7 @@ impl Blobs {
             self.unrendered.insert(id);
         }
         for (id, bytes) in track.derived.iter().filter_map(read) {
-            self.blobs.entry(id).or_insert((bytes, 0)).1 += 1;
+            self.blobs.entry(id).or_insert(Blob { bytes, tracks: 0 }).tracks += 1;
         }
     }
 
@@ -38,7 +44,7 @@ impl Blobs {
     pub fn release(&mut self, derived: &[Derived]) -> Vec<ContentHash> {
         let mut gone = Vec::new();
         for (id, _) in derived.iter().filter_map(read) {
-            let Some((_, tracks)) = self.blobs.get_mut(&id) else { continue };
+            let Some(Blob { tracks, .. }) = self.blobs.get_mut(&id) else { continue };
             *tracks -= 1;
             if *tracks == 0 {
                 self.blobs.remove(&id);
@@ -50,7 +56,7 @@ impl Blobs {
 
     /// The length of a blob, if any track has it.
     pub fn bytes(&self, hash: &ContentHash) -> Option<u64> {
-        self.blobs.get(hash).map(|(bytes, _)| *bytes)
+        self.blobs.get(hash).map(|blob| blob.bytes)
     }
 
     /// Tracks whose renditions are still to be made.
@@ -60,7 +66,7 @@ impl Blobs {
 
     /// All blobs, with their lengths.
     pub fn iter(&self) -> impl Iterator<Item = (&ContentHash, u64)> {
-        self.blobs.iter().map(|(id, (bytes, _))| (id, *bytes))
+        self.blobs.iter().map(|(id, blob)| (id, blob.bytes))
     }
 }
 

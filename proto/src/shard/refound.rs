@@ -31,7 +31,8 @@ impl Shard {
             (rules.voters, rules.votes_needed) = Default::default();
         }
         for source in wire.library.iter_mut().flat_map(|library| &mut library.sources) {
-            (source.online, source.restored) = (false, true);
+            source.online = false;
+            source.restored = true;
         }
         for inbox in wire.playlists.iter_mut().flat_map(|lists| &mut lists.inboxes) {
             inbox.invitations.clear();

@@ -156,7 +156,9 @@ impl Shard {
         match account.expect_mut(&id) {
             Ok(listed) if listed.room == new.room => {}
             Ok(listed) => {
-                (listed.room, listed.sounds, listed.at_ms) = (new.room, new.sounds, new.at_ms)
+                listed.room = new.room;
+                listed.sounds = new.sounds;
+                listed.at_ms = new.at_ms;
             }
             Err(_) if is_full => return Err(Denial::Full("running players", SPEAKERS_MAX).into()),
             Err(_) => account.speakers.push(new),
@@ -179,7 +181,8 @@ impl Shard {
             asked.for_each(wire::Speaker::clear_request);
         }
         let speaker = account.expect_mut(&send.speaker)?;
-        (speaker.asked_room, speaker.asked_also) = (room, send.also);
+        speaker.asked_room = room;
+        speaker.asked_also = send.also;
         Ok(())
     }
 
@@ -201,8 +204,10 @@ impl Shard {
         let at_ms = take.at_ms.min(now_ms + AHEAD_MS_MAX).max(0);
         for speaker in account.speakers.iter_mut().filter(|speaker| speaker.room == taker.room) {
             if speaker.id == taker.id {
-                (speaker.sounds, speaker.at_ms) = (true, at_ms);
-                (speaker.take, speaker.delay_ms) = (take.take, take.delay_ms);
+                speaker.sounds = true;
+                speaker.at_ms = at_ms;
+                speaker.take = take.take;
+                speaker.delay_ms = take.delay_ms;
                 speaker.clear_request();
             } else if !take.also {
                 speaker.stop(at_ms);
@@ -249,7 +254,8 @@ fn remove_dead(account: &mut AccountSpeakers, id: &str) {
     };
     let heir = account.speakers[index..].iter_mut().rfind(is_same);
     if let Some(heir) = heir.filter(|heir| dead.sounds && !heir.sounds) {
-        (heir.asked_room, heir.asked_also) = (dead.room, true);
+        heir.asked_room = dead.room;
+        heir.asked_also = true;
     }
 }
 

@@ -197,7 +197,8 @@ fn release_episode(shard: &mut Shard, id: ItemId) {
     shard.edit_item(id, |item| {
         let mut details = item.details();
         if let Some(spoken) = &mut details.spoken {
-            (spoken.notes, spoken.chapters) = (String::new(), Vec::new());
+            spoken.notes = String::new();
+            spoken.chapters = Vec::new();
         }
         if let Ok(stored) = details.to_stored() {
             item.details = stored;

@@ -124,8 +124,10 @@ impl Shard {
         let mut position = self.moved(person, item, set.position_ms, set.now_unix, times);
         position.reported = true;
         if let Some(comment) = &set.comment {
-            (position.comment, position.bookmark) = (comment.clone(), true);
-            (position.position_ms, position.finished) = (set.position_ms, false);
+            position.comment = comment.clone();
+            position.bookmark = true;
+            position.position_ms = set.position_ms;
+            position.finished = false;
         }
         self.library.positions.put(person, position)?;
         Ok(Answer::default())

@@ -67,8 +67,8 @@ impl Shard {
     ) -> Viewer {
         let mut viewer = self.viewer(person, operates, room);
         let limits = &mut viewer.scope.limits;
-        (limits.excludes_explicit, limits.needs_region) =
-            (false, !self.is_operator(person, operates));
+        limits.excludes_explicit = false;
+        limits.needs_region = !self.is_operator(person, operates);
         let is_outside = room.is_some_and(|code| self.may_enter(person, code).is_err());
         if is_outside || !limits.account.is_empty() || !limits.needs_region {
             limits.room = Regions::default();

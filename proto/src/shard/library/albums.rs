@@ -63,7 +63,8 @@ impl Shard {
         for (id, hash, details, is_explicit) in checked {
             if self.library.item(id).is_some_and(|item| item.details_hash() == hash) {
                 self.edit_item(id, |item| {
-                    (item.details, item.is_explicit) = (details, is_explicit)
+                    item.details = details;
+                    item.is_explicit = is_explicit;
                 });
             } else {
                 outdated += 1;

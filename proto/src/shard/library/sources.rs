@@ -109,8 +109,9 @@ impl Shard {
             if item.regions.is_empty() {
                 item.regions = found.regions.clone();
             }
-            (item.source, item.details, item.is_missing) =
-                (found.source, found.details.clone(), found.is_missing);
+            item.source = found.source;
+            item.details = found.details.clone();
+            item.is_missing = found.is_missing;
         });
     }
 

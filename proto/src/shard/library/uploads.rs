@@ -91,7 +91,8 @@ impl Shard {
         }
         for id in &remove.items {
             self.edit_item(ItemId(*id), |item| {
-                (item.is_hidden, item.uploader) = (true, None);
+                item.is_hidden = true;
+                item.uploader = None;
                 item.track = item.track.filter(|_| item.source.is_none());
             });
         }

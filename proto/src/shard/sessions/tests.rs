@@ -362,7 +362,8 @@ proptest! {
                 Step::Use { session } => {
                     let number = index as u64 + 1;
                     if let Some(row) = naive.0.iter_mut().find(|row| row.id == id(session)) {
-                        (row.used, row.number) = (stamp, number);
+row.used = stamp;
+row.number = number;
                     }
                     sessions.settle(enqueue(id(session), number), reply(number), stamp);
                 }

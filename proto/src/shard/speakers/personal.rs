@@ -68,7 +68,8 @@ impl Shard {
         match (change, sounding, bookmark) {
             (Kind::Take(_), Some(speaker), _) if !sounded && is_waiting(room) => {
                 times.audible = times.stamp.max(SharedTime::from_millis(speaker.at_ms));
-                (kinds, by) = (vec![EventKind::Played], room.created_by().clone());
+                kinds = vec![EventKind::Played];
+                by = room.created_by().clone();
             }
             (_, Some(_), _) => {}
             (Kind::Drop(drop), ..) if is_left => account.bookmark = mark(room, drop.seen_ms),

@@ -85,7 +85,8 @@ impl Shard {
             evening.heard_unix != 0 && passed_secs.saturating_sub(running_secs) >= BREAK_SECS;
         edit_evening(self, &code, |evening| {
             evening.songs.retain(|song| !was_off || song.began > heard);
-            (evening.heard, evening.heard_unix) = (now.0, report.now_unix);
+            evening.heard = now.0;
+            evening.heard_unix = report.now_unix;
         });
     }
 }

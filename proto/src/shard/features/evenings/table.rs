@@ -34,10 +34,8 @@ pub(super) fn edit_evening(
         evening.changed = changed;
         edit(evening);
     });
-    shard
-        .features
-        .evenings
-        .shrink_to(((shard.settings.cap(Cap::StateMib) as u64) << 20) / BUDGET_DIVISOR);
+    let budget = ((shard.settings.cap(Cap::StateMib) as u64) << 20) / BUDGET_DIVISOR;
+    shard.features.evenings.shrink_to(budget);
 }
 
 impl Evenings {

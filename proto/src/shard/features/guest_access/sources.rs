@@ -144,7 +144,8 @@ fn hide_seed(shard: &mut Shard, code: &RoomCode, scope: &Scope) {
         _ => false,
     };
     if is_outside && let Some(station) = &mut shard.library.radio.room_mut(code).station {
-        (station.seed, station.title) = (Selection::Library.to_string(), "All songs".to_owned());
+        station.seed = Selection::Library.to_string();
+        station.title = "All songs".to_owned();
     }
 }
 

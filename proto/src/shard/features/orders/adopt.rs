@@ -76,7 +76,8 @@ impl Shard {
         let title = plan.title.clone();
         let list_plan = ListPlan { selection, title, ..ListPlan::default() };
         let mut list = List::new(list_plan, cursor.by.clone(), plan.seed, plan.first as u32);
-        (list.id, list.songs) = (cursor.id.0, songs.clone());
+        list.id = cursor.id.0;
+        list.songs = songs.clone();
         let is_done = |slot: &Slot| has_taken(cursor, *slot) && !waiting.contains(&slot.key);
         let passed =
             if plan.seed == 0 { songs.iter().take_while(|it| is_done(it)).count() } else { 0 };

@@ -267,7 +267,8 @@ impl Shard {
 }
 
 fn take_excerpt(order: &mut Order, excerpt: Option<&log::Excerpt>) -> Result<(), Rejection> {
-    let (Some(excerpt), version) = (excerpt, order.version) else { return Ok(()) };
+    let Some(excerpt) = excerpt else { return Ok(()) };
+    let version = order.version;
     let list = order.list_mut().filter(|list| excerpt.version == version && list.fits(excerpt));
     list.ok_or_else(outdated)?.set_excerpt(excerpt);
     Ok(())

@@ -46,9 +46,8 @@ impl Shard {
     pub fn order_needs(&self, code: &RoomCode, now: SharedTime) -> (bool, Option<ItemId>) {
         let times = Times { stamp: now, audible: now, aged: self.aged(now) };
         let act = Act { code, by: &Author::default(), times };
-        let (Ok(order), mut trial) = (self.order_for(act), self.clone()) else {
-            return (false, None);
-        };
+        let Ok(order) = self.order_for(act) else { return (false, None) };
+        let mut trial = self.clone();
         let entries = order.entries.clone();
         let update = Update::run(&mut trial, order, &Cause::Upkeep, act);
         // An entry may pass to another row of the same song without an event.

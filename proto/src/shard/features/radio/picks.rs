@@ -170,7 +170,8 @@ impl Shard {
         let events = self.withdraw_picks(code, None, times);
         let radio = self.library.radio.room_mut(code);
         // The new count refuses a pick that is on its way.
-        (radio.station, radio.picks) = (None, radio.picks + 1);
+        radio.station = None;
+        radio.picks += 1;
         events
     }
 

@@ -33,14 +33,15 @@ impl Shard {
         if is_compared && new.track.is_some() && new.track != present.track {
             new.copy_state = CopyState::Unchecked;
         } else if present.track.is_some() {
-            (new.track, new.copy_state) = (present.track, present.copy_state);
+            new.track = present.track;
+            new.copy_state = present.copy_state;
             new.edition = present.details().file_version();
         }
         if new.track != absent.track && !is_compared {
             self.set_aside(&absent, &new);
         }
-        (new.added_unix, new.used) =
-            (absent.added_unix.min(present.added_unix), absent.used.max(present.used));
+        new.added_unix = absent.added_unix.min(present.added_unix);
+        new.used = absent.used.max(present.used);
         let keep = absent.id.min(present.id);
         let drop = absent.id.max(present.id);
         // Both get the new details first, so that the id of the old album leads to the new one.

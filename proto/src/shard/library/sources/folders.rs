@@ -59,12 +59,15 @@ impl Shard {
     fn claim_source(&mut self, claim: &log::ClaimSource) -> Result<Answer, Rejection> {
         let set = claim.set.as_ref().ok_or(Malformed::Missing("the source"))?;
         let (id, mut source) = self.set_and_read_source(set)?;
-        (source.location, source.is_dropped) = (claim.location, false);
+        source.location = claim.location;
+        source.is_dropped = false;
         let predecessor = SourceId(claim.predecessor);
         if let Some(old) = self.library.source(predecessor).filter(|_| predecessor != id) {
-            (source.predecessor, source.copies_all) = (Some(predecessor), old.copies_all);
+            source.predecessor = Some(predecessor);
+            source.copies_all = old.copies_all;
             if !source.is_limited() {
-                (source.accounts, source.regions) = (old.accounts.clone(), old.regions.clone());
+                source.accounts = old.accounts.clone();
+                source.regions = old.regions.clone();
                 self.features.guest_access.open_like(id, predecessor);
             }
         }

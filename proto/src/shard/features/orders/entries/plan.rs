@@ -73,15 +73,18 @@ impl Plan {
             };
             match readiness {
                 Readiness::Ready(song) => {
-                    (length, count) = (length + song.length(), count + 1);
+                    length += song.length();
+                    count += 1;
                     if entry.is_some() || row.track.is_some() || !has_gap {
                         self.rows.push(Planned { row, song, entry: entry.map(|entry| entry.id) });
                     }
                 }
                 Readiness::Uncopied(id) => {
                     let millis = shard.library.item(id).map_or(0, |it| it.details().length_ms);
-                    (length, count) = (length + Flicks::from_millis(millis.into()), count + 1);
-                    (has_gap, self.uncopied) = (true, self.uncopied.or(Some(id)));
+                    length += Flicks::from_millis(millis.into());
+                    count += 1;
+                    has_gap = true;
+                    self.uncopied = self.uncopied.or(Some(id));
                 }
                 Readiness::Offline => {}
                 Readiness::Gone => drop(self.gone.insert(row.id)),
