@@ -1,7 +1,5 @@
 //! The level of each kind of change. These are released, so none of them may ever change.
 
-mod reference;
-
 use jam_proto::level::{FeatureLevel, needed};
 use jam_proto::wire::log::v1 as log;
 use log::log_entry::Op;
