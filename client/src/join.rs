@@ -214,7 +214,7 @@ impl Session<'_> {
             quality: args.quality,
             player,
         };
-        let listener = Listener::start_among(config, cluster.directory())?;
+        let listener = Listener::start_with_directory(config, cluster.directory())?;
         let is_json = self.output.is_json();
         // People start the other players in order to hear them. `jam host` is also started by a reboot.
         let was_silent = *is_host && remembered.is_silent && *start == Start::Sounding;

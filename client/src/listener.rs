@@ -147,11 +147,11 @@ impl Listener {
     /// If the output can't be opened, or a thread can't be started.
     pub fn start(config: ListenerConfig) -> Result<Self, Failure> {
         let nodes = NodeDirectory::new(config.dialer.clone(), config.addresses.clone());
-        Self::start_among(config, nodes)
+        Self::start_with_directory(config, nodes)
     }
 
     /// As [`Self::start`], with nodes whose roles are already known.
-    pub(crate) fn start_among(
+    pub(crate) fn start_with_directory(
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
     ) -> Result<Self, Failure> {

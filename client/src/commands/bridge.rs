@@ -111,7 +111,7 @@ fn listen(options: &Options, target: &Target, player: PlayerConfig) -> Result<Li
         quality: Default::default(),
         player,
     };
-    Listener::start_among(config, cluster.directory())
+    Listener::start_with_directory(config, cluster.directory())
 }
 
 fn player(input: Input, ahead_ns: i64, normalizes: bool) -> PlayerConfig {

@@ -57,7 +57,7 @@ pub use jam_engine::net::prefix::RemoteAddress;
 pub use proxies::Proxies;
 pub use slots::CLIENTS_MAX;
 pub use slots::{Full, STRANGERS_MAX, STRANGERS_PER_ADDRESS, Who};
-pub(crate) use tasks::Holder;
+pub(crate) use tasks::ShareOwner;
 pub use tasks::Tasks;
 
 /// The maximum number of concurrent streams on one connection.

@@ -1,6 +1,7 @@
 //! The adapters for openraft: log store, state machine and network. Openraft's types stay in this module and behind
 //! [`crate::group::shard::Group`]. The modules are public so that tests can use them.
 
+pub(crate) mod address_hints;
 pub mod addresses;
 pub(crate) mod admission;
 pub mod bounds;
@@ -52,5 +53,4 @@ pub(crate) mod type_config;
 pub mod types;
 pub(crate) mod unfinished;
 pub mod vote_file;
-pub(crate) mod whereabouts;
 pub(crate) mod writer;

@@ -115,7 +115,7 @@ impl ApplyObserver for Applied {
             }
         }
         for evicted in &entry.evicted {
-            self.metrics.evictions.note(*evicted);
+            self.metrics.evictions.record(*evicted);
         }
         self.start_idle_times(entry);
         self.hub.applied(entry.index, &entry.events);

@@ -120,7 +120,7 @@ impl ManagedNode {
             if let Some(clients) = self.settings.client_address(self.listen)
                 && let Some(peers) = self.settings.peer_address(self.peer_listen)
             {
-                group.whereabouts().lock().own = Some(peers.clone());
+                group.address_hints().lock().own = Some(peers.clone());
                 advertised.send_replace(Addresses { clients, peers });
             }
             self.collect_hints(&group, &mut neighbors);
@@ -143,7 +143,7 @@ impl ManagedNode {
         let own = self.settings.lan_address(self.peer_listen);
         let found = own.map(|own| neighbors.poll(ca, own, has_leader)).unwrap_or_default();
         let founder = self.settings.token.iter().map(|token| token.founder.to_string());
-        group.whereabouts().lock().hints = founder.chain(found).collect();
+        group.address_hints().lock().hints = founder.chain(found).collect();
     }
 
     async fn remember_peers(&mut self, group: &Group) {

@@ -54,7 +54,7 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
     let waiting =
         Router::new().fallback(move |request: Request| ready(not_yet(&request, disk.is_waiting())));
     let drained = Router::new()
-        .fallback(async |request: Request| refuse(&request, Intake::Drained.farewell()));
+        .fallback(async |request: Request| refuse(&request, Intake::Drained.refusal()));
     let outdated =
         Router::new().fallback(async |request: Request| refuse(&request, edge::refusal()));
     let (main, intake) = (served.main.clone(), served.intake.subscribe());

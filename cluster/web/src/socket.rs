@@ -112,7 +112,7 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
         // A page makes this request before it moves to a node, and must not move to one that would send it away.
         let intake = *web.rooms.intake.borrow();
         if intake != drain::Intake::Open {
-            return HttpError::from(intake.farewell()).into_response();
+            return HttpError::from(intake.refusal()).into_response();
         }
         let sentence = "this is a WebSocket: connect with an HTTP/1.1 upgrade request\n";
         return (StatusCode::UPGRADE_REQUIRED, sentence).into_response();

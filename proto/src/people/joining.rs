@@ -80,7 +80,7 @@ impl Applying<'_> {
         if self.state.terms(invite).by_unverified && may_invite(None, room, role).is_err() {
             return Err(Denial::InviteVoid);
         }
-        room.expect_place_for(&person.author, self.settings.cap(Cap::Members))?;
+        room.expect_capacity_for(&person.author, self.settings.cap(Cap::Members))?;
         let role = match room.role_of(&person.author) {
             Err(Denial::Banned) => return Err(Denial::Banned),
             // A visitor loses nothing by following a link.

@@ -63,7 +63,7 @@ impl Room {
 
     /// Picks the successor of a forgotten owner: the longest-standing DJ, or else the longest-standing member. People who have
     /// logged in take precedence.
-    pub(crate) fn heir(&self) -> Option<&Author> {
+    pub(crate) fn successor(&self) -> Option<&Author> {
         let members = self.rules.members.iter().filter(|(person, _)| self.role_of(person).is_ok());
         let heir = members.min_by_key(|(person, member)| {
             (person.id().is_none(), member.role != Role::Dj, member.since)
@@ -72,12 +72,12 @@ impl Room {
     }
 
     /// Checks that a person is already a member, or that the cap allows one more.
-    pub(crate) fn expect_place_for(&self, person: &Author, cap: usize) -> Result<(), Denial> {
+    pub(crate) fn expect_capacity_for(&self, person: &Author, cap: usize) -> Result<(), Denial> {
         let is_full = self.rules.members.len() >= cap && self.member_role(person).is_none();
         if is_full { Err(Denial::at_cap(Cap::Members, cap)) } else { Ok(()) }
     }
 
-    pub(crate) fn judge_member(
+    pub(crate) fn validate_member(
         &self,
         person: &Author,
         change: MemberChange,
@@ -94,7 +94,7 @@ impl Room {
             MemberChange::Role(_) if is_private && person.id().is_none() => {
                 return Err(Denial::PrivateNeedsLogins);
             }
-            MemberChange::Role(_) => self.expect_place_for(person, cap).map(|()| true)?,
+            MemberChange::Role(_) => self.expect_capacity_for(person, cap).map(|()| true)?,
             MemberChange::Kick => role.is_some() || self.role_of(person).is_ok(),
             MemberChange::Ban if !is_banned && self.rules.banned.len() >= MEMBERS_MAX => {
                 return Err(Denial::Full("bans in a room", MEMBERS_MAX));

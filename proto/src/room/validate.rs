@@ -75,7 +75,7 @@ impl Room {
             }
             Command::Configure(setting) => Ok(view.validate_setting(setting)?),
             Command::Member { ref person, change } => {
-                Ok(self.judge_member(person, change, limits::MEMBERS_MAX)?)
+                Ok(self.validate_member(person, change, limits::MEMBERS_MAX)?)
             }
             Command::Close => Ok(Some(EventKind::Closed)),
         }

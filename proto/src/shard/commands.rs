@@ -169,7 +169,7 @@ impl Shard {
         let command = self.with_name(code, command)?;
         let validated = match &*command {
             Command::Member { person, change } => {
-                Ok(room.judge_member(person, *change, self.settings.cap(Cap::Members))?)
+                Ok(room.validate_member(person, *change, self.settings.cap(Cap::Members))?)
             }
             command => room.judge(self.level, command, user, song, times.effective_in(room)),
         };

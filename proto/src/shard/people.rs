@@ -231,7 +231,7 @@ impl Shard {
             let owned =
                 self.room(&code).filter(|room| now.is_forgotten() && room.owner() == Some(&was));
             let was_owner = owned.is_some();
-            let heir = owned.and_then(|room| room.heir().cloned());
+            let heir = owned.and_then(|room| room.successor().cloned());
             let kind = EventKind::AuthorChanged { was: was.clone(), now: now.clone() };
             let mut events = vec![self.append(&code, kind, &cluster, times)];
             events.extend(
@@ -264,7 +264,7 @@ impl Shard {
         times: Times,
     ) -> Option<(RoomCode, Vec<Event>)> {
         let room = self.room(code).filter(|room| room.settings().access == Access::Private)?;
-        let is_abandoned = room.owner().is_none() && room.heir().is_none();
+        let is_abandoned = room.owner().is_none() && room.successor().is_none();
         is_abandoned.then(|| {
             (code.clone(), vec![self.append(code, EventKind::Closed, &Author::default(), times)])
         })

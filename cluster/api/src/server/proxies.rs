@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_a_trusted_proxy_says_is_believed() {
+    fn only_trusted_proxies_supply_client_addresses() {
         let proxies: Proxies = "10.0.0.0/24, 127.0.0.1,2001:db8::/64".parse().expect("networks");
         for (from, lines, client) in [
             // The header of an untrusted peer is ignored.

@@ -12,7 +12,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use futures_util::task::AtomicWaker;
-use jam_engine::task::abort::endable;
+use jam_engine::task::abort::with_abort_handle;
 
 use super::tasks::Tasks;
 
@@ -56,7 +56,7 @@ impl<F: Future<Output = ()> + Send + 'static> hyper::rt::Executor<F> for Executo
     fn execute(&self, stream: F) {
         let mut slot = self.slot();
         if matches!(*slot, Slot::Free) {
-            *slot = Slot::New(endable(stream).boxed());
+            *slot = Slot::New(with_abort_handle(stream).boxed());
         } else {
             drop(slot);
             tokio::spawn(self.tasks.task(stream));

@@ -224,7 +224,7 @@ async fn a_connection_that_does_not_authenticate_is_closed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn strangers_shut_nobody_out() {
+async fn unauthenticated_connections_do_not_lock_out_clients() {
     let server = TestServer::new();
     let client = server.client();
     assert!(is_served(&client).await);

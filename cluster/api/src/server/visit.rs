@@ -195,7 +195,7 @@ impl Visit {
             Who::Node => Duration::ZERO,
             Who::Stranger => state.requests.reserve(cost, now),
             Who::Client => {
-                state.frames.earn(FRAMES_PER_REQUEST, now);
+                state.frames.refill(FRAMES_PER_REQUEST, now);
                 state.requests.reserve(cost, now)
             }
         };
@@ -278,8 +278,8 @@ impl Visit {
             let state = &mut *self.state();
             if state.who == Who::Client {
                 let now = Instant::now();
-                state.frames.earn(earned, now);
-                state.requests.earn((bytes / RESPONSE_BYTES_PER_REQUEST) as u32, now);
+                state.frames.refill(earned, now);
+                state.requests.refill((bytes / RESPONSE_BYTES_PER_REQUEST) as u32, now);
             }
         }
     }

@@ -35,7 +35,7 @@ pub use self::entrance::{Entered, Entrance};
 use self::exposure::legacy_mode_allows;
 pub use self::exposure::{Proxied, has_forwarding_header};
 pub use self::rules::Serves;
-use self::rules::{Arrival, PeerRule, PeerToken, judge};
+use self::rules::{Arrival, PeerRule, PeerToken, authorize};
 use self::token::Token;
 use super::access_log;
 use super::patience;
@@ -124,17 +124,17 @@ impl Admission {
     where
         F: Future<Output = Result<Response, Infallible>> + Send + 'static,
     {
-        let door = Arc::new((Arc::new(self), serve));
+        let guarded = Arc::new((Arc::new(self), serve));
         Arc::new(move |request, caller| {
-            let door = door.clone();
+            let guarded = guarded.clone();
             Box::pin(async move {
-                let next = |request, call| door.1(request, call).map(|Ok(response)| response);
-                check_origin(&door.0, request, caller, next).await
+                let next = |request, call| guarded.1(request, call).map(|Ok(response)| response);
+                check_origin(&guarded.0, request, caller, next).await
             })
         })
     }
 
-    fn judge(
+    fn authorize(
         &self,
         request: &Request,
         call: &Call,
@@ -155,7 +155,7 @@ impl Admission {
                 pass => pass?,
             },
         };
-        let judged = judge(
+        let verdict = authorize(
             self.serves,
             if is_shut && self.rule == PeerRule::Loopback { PeerRule::Closed } else { self.rule },
             Arrival {
@@ -172,13 +172,13 @@ impl Admission {
                 has_certificate: caller.node.is_some(),
             },
         );
-        if let Err(ApiError::PeerToken(reason)) = judged
+        if let Err(ApiError::PeerToken(reason)) = verdict
             && self.log_limit.allows(Instant::now())
         {
             let path = call.name();
             tracing::warn!(path, reason, "refused a call that claimed to be from another node");
         }
-        match judged {
+        match verdict {
             Err(ApiError::Unauthenticated) if is_shut => Err(Denial::NeedsLogin.into()),
             Err(ApiError::Unauthenticated) if Token::is_given(request.headers()) => {
                 Err(ApiError::WrongToken)
@@ -191,8 +191,8 @@ impl Admission {
             Ok(Who::Node) if self.is_removed(caller, path) => Err(ApiError::Unavailable(
                 "the calling node was removed from the cluster".to_owned(),
             )),
-            judged => {
-                let who = judged?;
+            verdict => {
+                let who = verdict?;
                 self.people.get().into_iter().for_each(|people| pass.charge(people, &caller.tasks));
                 Ok((who, pass))
             }
@@ -298,7 +298,7 @@ async fn check<F: Future<Output = Response>>(
         Err((status, sentence)) => (Who::Stranger, Err(plain(status, &sentence))),
         // A browser asks without its token whether it may send one.
         Ok(()) if request.method() == Method::OPTIONS => (Who::Stranger, Err(origins::preflight())),
-        Ok(()) => match admission.judge(&request, &call, &caller) {
+        Ok(()) => match admission.authorize(&request, &call, &caller) {
             Ok((who, pass)) => (who, Ok(pass)),
             Err(refusal) => (Who::Stranger, Err(admission.refuse(refusal, is_grpc))),
         },
@@ -327,8 +327,8 @@ async fn check<F: Future<Output = Response>>(
                 extensions.insert(Entrance { admission: admission.clone(), caller, proxied });
             }
             let next = |request: Request| async move {
-                let is_judged = who == Who::Client && call.rights != Rights::Anybody;
-                let people = admission.people.get().filter(|_| is_judged);
+                let needs_check = who == Who::Client && call.rights != Rights::Anybody;
+                let people = admission.people.get().filter(|_| needs_check);
                 let served = pass.serve(people, call, request, |request| next(request, call)).await;
                 served.unwrap_or_else(|refusal| admission.refuse(refusal, is_grpc))
             };

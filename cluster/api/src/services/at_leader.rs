@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
-use jam_engine::net::peers::{is_forwarded, judge};
+use jam_engine::net::peers::{classify, is_forwarded};
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use tokio::time::Instant;
 use tonic::transport::Channel;
@@ -41,7 +41,7 @@ impl ClusterService {
             let reply = there(ClusterClient::new(channel), request).await;
             reply.map(Response::into_inner).map_err(|status| match status.code() {
                 Code::Unimplemented => ApiError::Invalid(OLDER_LEADER.to_owned()),
-                _ => judge(&status),
+                _ => classify(&status),
             })
         };
         let deadline = Instant::now() + TIMEOUT;

@@ -76,7 +76,8 @@ impl ClusterService {
     pub async fn note_success(&self) -> Result<(), ApiError> {
         let (world, data) = (&self.reporter.world, self.reporter.data.clone());
         let (disk, now) = (world.disk.clone(), world.clock.unix_secs());
-        let noted = world.try_blocking(move || last_backup::note(disk.as_ref(), &data, now)).await;
+        let noted =
+            world.try_blocking(move || last_backup::record(disk.as_ref(), &data, now)).await;
         noted.map_err(|error| ApiError::Unavailable(format!("this node can't write: {error}")))
     }
 

@@ -8,7 +8,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Forwarder, Leader, LeaderEndpoint, RequestKind};
 use jam_engine::group::leader_changes::LeaderChanges;
 use jam_engine::group::shard::Group;
-use jam_engine::net::peers::{is_forwarded, judge};
+use jam_engine::net::peers::{classify, is_forwarded};
 use jam_engine::task::request;
 use jam_people::Requester;
 use jam_proto::place;
@@ -99,7 +99,7 @@ impl Cluster for ClusterService {
             let leader = self.transfer_here(to).await?;
             return Ok(Response::new(TransferReply { leader }));
         }
-        let deadline = Instant::now() + self.group.distance().allow_for(TRANSFER_TIMEOUT);
+        let deadline = Instant::now() + self.group.distance().extend_timeout(TRANSFER_TIMEOUT);
         let first = self.group.status().leader;
         let transferred = self.forwarder.at_leader(RequestKind::Read, deadline, |leader| async {
             // A follower may see the new leader before the old one's answer, and must not ask for a second handover.
@@ -113,7 +113,7 @@ impl Cluster for ClusterService {
                 Leader::There(LeaderEndpoint { channel, .. }) => {
                     let request = self.forwarder.links().request(TransferRequest { to });
                     let reply = ClusterClient::new(channel).transfer(request).await;
-                    reply.map(|reply| reply.into_inner().leader).map_err(|status| judge(&status))
+                    reply.map(|reply| reply.into_inner().leader).map_err(|status| classify(&status))
                 }
             }
         });

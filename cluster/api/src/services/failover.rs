@@ -7,7 +7,7 @@ mod survival;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_engine::group::shard::Doze;
+use jam_engine::group::shard::IdleBackoff;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::Machine;
@@ -71,12 +71,12 @@ impl Failover for FailoverService {
 impl FailoverService {
     /// Keeps this machine's record current, and finishes what a crash interrupted. Runs for as long as the node does.
     pub async fn run(self) {
-        let mut doze = Doze::default();
+        let mut idle_backoff = IdleBackoff::default();
         loop {
             for result in [self.record().await, self.votes.rebalance_if_due().await] {
                 result.unwrap_or_else(|error| tracing::debug!(%error, "votes are not settled yet"));
             }
-            doze.pause(&self.votes.group, CHECK_EVERY).await;
+            idle_backoff.pause(&self.votes.group, CHECK_EVERY).await;
         }
     }
 

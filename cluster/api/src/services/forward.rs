@@ -60,7 +60,7 @@ impl Forward for ForwardService {
         request: Request<BarrierRequest>,
     ) -> Result<Response<BarrierReply>, Status> {
         self.check(&request.into_inner().cluster_id)?;
-        let deadline = Instant::now() + self.rooms.group.distance().allow_for(BARRIER_TIMEOUT);
+        let deadline = Instant::now() + self.rooms.group.distance().extend_timeout(BARRIER_TIMEOUT);
         let applied = self.forwarder.barrier_here(deadline).await?;
         Ok(Response::new(BarrierReply { applied }))
     }
@@ -81,7 +81,7 @@ impl Forward for ForwardService {
     async fn pages(&self, request: Request<PagesRequest>) -> Result<Response<PagesReply>, Status> {
         let request = request.into_inner();
         self.check(&request.cluster_id)?;
-        Ok(Response::new(self.rooms.hear_pages(request)?))
+        Ok(Response::new(self.rooms.apply_relayed_reports(request)?))
     }
 }
 

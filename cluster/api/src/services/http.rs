@@ -144,9 +144,9 @@ async fn metrics(State(pages): State<Arc<Pages>>) -> Response {
     gauge("jam_watchers", "Streams of events served here.", pages.hub.watchers() as f64);
     gauge("jam_listeners", "Listeners that report to this node.", pages.presence.total() as f64);
     pages.reporter.tell(&mut page).await;
-    pages.moves.tell(&mut page);
-    pages.presence.tell(&mut page);
-    pages.hub.tell(&mut page);
+    pages.moves.write_metrics(&mut page);
+    pages.presence.write_metrics(&mut page);
+    pages.hub.write_metrics(&mut page);
     pages.blobs.tell(&mut page);
     pages.segments.tell(&mut page);
     pages.people.tell(&mut page);

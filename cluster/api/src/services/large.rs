@@ -7,7 +7,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use jam_engine::net::responses::{Message, cut};
 use jam_engine::net::send_budget::Line;
 use jam_engine::rooms::expiry::Expiry;
-use jam_engine::task::cpu_share::passed_to_thread;
+use jam_engine::task::cpu_share::delegated_to_thread;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_engine::time::presence::Presence;
 use jam_proto::ids::{PersonId, RoomCode};
@@ -100,7 +100,7 @@ impl AnswerEncoder {
         let (world, free) = (self.world.clone(), self.free.clone());
         in_own_task(async move {
             let _permit = free.acquire().await.map_err(io::Error::other)?;
-            world.blocking(passed_to_thread(work)).await
+            world.blocking(delegated_to_thread(work)).await
         })
         .await
     }
@@ -121,7 +121,7 @@ pub fn list(
         playing: room.is_playing(),
         entries: count(room.queue_len_at(now)),
         listeners: count(presence.count(code)),
-        expires_in_secs: expiry.warning(state, code, now),
+        expires_in_secs: expiry.expires_in_secs(state, code, now),
     };
     let rooms = state.rooms_shown_to(person).take(ROOMS_LISTED_MAX).map(summary).collect();
     ListRoomsReply { rooms, stale_ms }

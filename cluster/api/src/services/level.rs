@@ -5,7 +5,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
 use jam_engine::group::shard::RaiseError;
-use jam_engine::net::peers::{is_forwarded, judge};
+use jam_engine::net::peers::{classify, is_forwarded};
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
@@ -36,7 +36,7 @@ impl ClusterService {
                     Leader::There(LeaderEndpoint { channel, .. }) => {
                         let request = self.forwarder.links().request(RaiseLevelRequest { force });
                         let reply = ClusterClient::new(channel).raise_level(request).await;
-                        reply.map(Response::into_inner).map_err(|status| judge(&status))
+                        reply.map(Response::into_inner).map_err(|status| classify(&status))
                     }
                 }
             },

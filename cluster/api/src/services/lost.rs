@@ -2,7 +2,7 @@
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
-use jam_engine::net::peers::judge;
+use jam_engine::net::peers::classify;
 use jam_proto::ids::TrackId;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::{LostSongsReply, LostSongsRequest};
@@ -29,7 +29,7 @@ impl ClusterService {
                     Leader::There(LeaderEndpoint { channel, .. }) => {
                         let request = self.forwarder.links().request(request);
                         let reply = ClusterClient::new(channel).lost_songs(request).await;
-                        reply.map(tonic::Response::into_inner).map_err(|status| judge(&status))
+                        reply.map(tonic::Response::into_inner).map_err(|status| classify(&status))
                     }
                 }
             }

@@ -47,7 +47,7 @@ impl ClusterService {
         }
         let votes = |now: &GroupStatus| now.members.iter().any(|it| it.id == id && it.voter);
         let mut statuses = self.group.status_changes();
-        let limit = self.group.distance().allow_for(VOTE_TIMEOUT);
+        let limit = self.group.distance().extend_timeout(VOTE_TIMEOUT);
         let Ok(Ok(now)) = timeout(limit, statuses.wait_for(votes)).await else {
             return Err(ApiError::Unavailable(format!(
                 "node {place} lacks nothing, and is about to vote; if it joined by a token, it waits until that leaves an odd number of voters"

@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
-use jam_engine::net::peers::judge;
+use jam_engine::net::peers::classify;
 use jam_engine::net::responses::Message;
 use jam_engine::net::send_budget::Line;
 use jam_engine::task::single_flight::SingleFlight;
@@ -91,7 +91,7 @@ impl RoomsService {
                     RoomsClient::new(leader).max_decoding_message_size(super::MESSAGE_BYTES_MAX);
                 read(client.status(request)).await.map(StatusAnswer::Whole)
             }
-            Ok(Err(status)) => Err(judge(&status)),
+            Ok(Err(status)) => Err(classify(&status)),
             Err(_) => Err(ApiError::Unknown),
         }
     }
@@ -123,7 +123,7 @@ impl RoomsService {
     }
 
     pub(super) fn local_status(&self, code: &RoomCode) -> Result<RoomStatusReply, ApiError> {
-        let page = self.presence.page(code, LISTED_MAX, 0, 0);
+        let page = self.presence.room_listeners(code, LISTED_MAX, 0, 0);
         let (applied, expires_in_secs) = self.look_up(code)?;
         let (status, stale_ms) = (self.group.status(), self.group.contact().stale_ms());
         let status = StatusReply {
@@ -144,7 +144,7 @@ impl RoomsService {
     fn look_up(&self, code: &RoomCode) -> Result<(u64, Option<u64>), ApiError> {
         let now = self.clock.now();
         self.group.read_at(|applied, shard| match shard.room(code) {
-            Some(_) => Ok((applied, self.expiry.warning(shard, code, now))),
+            Some(_) => Ok((applied, self.expiry.expires_in_secs(shard, code, now))),
             None if shard.is_closed(code) => Err(Denial::RoomClosed.into()),
             None => Err(ApiError::RoomUnknown(code.clone())),
         })
@@ -315,7 +315,7 @@ struct Now {
 async fn read<T>(call: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, ApiError> {
     match timeout(READ_TIMEOUT, call).await {
         Ok(Ok(reply)) => Ok(reply.into_inner()),
-        Ok(Err(status)) => Err(judge(&status)),
+        Ok(Err(status)) => Err(classify(&status)),
         Err(_) => Err(ApiError::Unknown),
     }
 }

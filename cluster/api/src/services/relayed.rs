@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, RequestKind};
-use jam_engine::net::peers::judge;
+use jam_engine::net::peers::classify;
 use jam_engine::time::presence::{Measured, NAMES_MAX, StreamId};
 use jam_proto::ids::{Origin, PersonId, RoomCode};
 use jam_proto::wire::peer::v1::forward_client::ForwardClient;
@@ -26,20 +26,23 @@ impl RoomsService {
         let deadline = Instant::now() + CALL_TIMEOUT;
         let attempt = |leader| async {
             let Leader::There(way) = leader else {
-                return Ok((self.hear_pages(request.clone())?, Duration::ZERO));
+                return Ok((self.apply_relayed_reports(request.clone())?, Duration::ZERO));
             };
             let mut client =
                 ForwardClient::new(way.channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
             let (began, call) = (Instant::now(), self.forwarder.links().request(request.clone()));
             let reply =
                 timeout_at(deadline, client.pages(call)).await.map_err(|_| ApiError::Unknown)?;
-            Ok((reply.map_err(|status| judge(&status))?.into_inner(), began.elapsed()))
+            Ok((reply.map_err(|status| classify(&status))?.into_inner(), began.elapsed()))
         };
         self.forwarder.at_leader(RequestKind::Read, deadline, attempt).await
     }
 
     /// Takes a node's reports or summaries, and says who listens to its rooms.
-    pub(crate) fn hear_pages(&self, request: PagesRequest) -> Result<PagesReply, ApiError> {
+    pub(crate) fn apply_relayed_reports(
+        &self,
+        request: PagesRequest,
+    ) -> Result<PagesReply, ApiError> {
         let term = self.clock.leads_in().ok_or(ApiError::NotLeader)?;
         self.record_pages(&request)?;
         let start_over = match request.edge {
@@ -50,7 +53,7 @@ impl RoomsService {
         let mut rooms = Vec::with_capacity(request.rooms.len());
         for (nth, room) in request.rooms.iter().enumerate() {
             let known = request.versions.get(nth).copied().unwrap_or(0);
-            rooms.push(self.presence.page(&RoomCode::parse(room)?, names, term, known));
+            rooms.push(self.presence.room_listeners(&RoomCode::parse(room)?, names, term, known));
         }
         Ok(PagesReply { rooms, start_over })
     }
@@ -67,12 +70,12 @@ impl RoomsService {
                 rtt_ns: *rtt_ns,
             };
             let room = RoomCode::parse(&report.room)?;
-            self.presence.report(StreamId::of_page(*page), &room, report, measured, now);
+            self.presence.report(StreamId::relayed(*page), &room, report, measured, now);
         }
         for guest in &request.guests {
             self.presence.report_guest(PersonId::from_wire(guest)?, now);
         }
-        request.gone.iter().for_each(|page| self.presence.end(StreamId::of_page(*page), now));
+        request.gone.iter().for_each(|page| self.presence.end(StreamId::relayed(*page), now));
         Ok(())
     }
 }

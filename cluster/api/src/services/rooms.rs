@@ -8,13 +8,13 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::group::drain::Intake;
 use jam_engine::group::forward::Forwarder;
 use jam_engine::group::shard::Group;
-use jam_engine::metrics::labels::About;
+use jam_engine::metrics::labels::OpLabels;
 use jam_engine::net::peers::is_forwarded;
 use jam_engine::net::responses::attach;
 use jam_engine::net::send_budget::{Line, Lines};
 use jam_engine::rooms::expiry::Expiry;
-use jam_engine::rooms::here::HereFeeds;
-use jam_engine::rooms::rates::Rates;
+use jam_engine::rooms::here::ListenerFeeds;
+use jam_engine::rooms::rates::CommandRateLimiter;
 use jam_engine::rooms::watch::{Subscription, WatchHub};
 use jam_engine::time::clock::NodeClock;
 use jam_engine::time::presence::Presence;
@@ -73,11 +73,11 @@ pub struct RoomsService {
     /// Who listens.
     pub presence: Arc<Presence>,
     /// Pushes who listens.
-    pub here: Arc<HereFeeds>,
+    pub here: Arc<ListenerFeeds>,
     /// Shared time.
     pub clock: Arc<NodeClock>,
     /// How fast sessions send commands.
-    pub rates: Arc<Rates>,
+    pub rates: Arc<CommandRateLimiter>,
     /// The most watchers, and the most pages, that this node serves.
     pub watchers_max: usize,
     /// When rooms expire.
@@ -315,7 +315,11 @@ impl RoomsService {
         let op = Op::Command(logged);
         let needed = level::needed(&op);
         if needed > in_force {
-            return Err(ApiError::LevelNeeded { command: About::op(&op).what, needed, in_force });
+            return Err(ApiError::LevelNeeded {
+                command: OpLabels::op(&op).what,
+                needed,
+                in_force,
+            });
         }
         self.rates.take(command.session, self.work_of(command, cost), Instant::now())?;
         Ok(op)

@@ -3,7 +3,7 @@
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::Asked;
 use jam_engine::group::shard::{Heir, TransferError};
-use jam_engine::net::peers::judge;
+use jam_engine::net::peers::classify;
 use jam_proto::error_code::never_sent;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::{DrainReply, DrainRequest};
@@ -64,7 +64,7 @@ impl ClusterService {
                     "node {place} runs an older build, which can't be drained; SIGTERM makes it hand over leadership and exit"
                 )))
             }
-            Ok(Err(status)) => Err(judge(&status)),
+            Ok(Err(status)) => Err(classify(&status)),
             Err(_) => Err(ApiError::Unknown),
         }
     }

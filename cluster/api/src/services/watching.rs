@@ -109,10 +109,10 @@ impl Source {
         if self.is_closed {
             return Err(Denial::RoomClosed.into());
         }
-        let asked = self.watcher.subscription.asked();
+        let asked = self.watcher.subscription.note_request();
         let message = if asked { self.find().await } else { Err(ApiError::SlowWatcher) };
         let entered = self.watcher.who.expect_enter(&self.watcher.room).await;
-        self.watcher.subscription.given();
+        self.watcher.subscription.note_delivery();
         match entered {
             // The event that says who closed it still goes out.
             Err(ApiError::Denied(Denial::RoomClosed)) if self.is_closed => message,
@@ -191,7 +191,7 @@ impl Source {
         if jam_proto::planted::Bug::DroppedEvent.is_planted() {
             *cursor += 1;
         }
-        Ok(message.telling(subscription.takes_on()))
+        Ok(message.telling(subscription.progress_callback()))
     }
 }
 

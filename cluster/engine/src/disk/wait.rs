@@ -79,7 +79,7 @@ impl DiskWait {
 
     /// Retries `attempt` for as long as it fails because the disk of `folder` is full or failing. Its argument says whether an
     /// earlier attempt has failed.
-    pub async fn persevere<T, E, Attempt>(
+    pub async fn retry_on_disk_fault<T, E, Attempt>(
         &self,
         world: &World,
         folder: &Path,

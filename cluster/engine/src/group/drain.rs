@@ -30,7 +30,7 @@ pub enum Intake {
 
 impl Intake {
     /// Returns the error for a client that must switch to another node.
-    pub fn farewell(self) -> ApiError {
+    pub fn refusal(self) -> ApiError {
         let state = if self == Self::Drained { "drained" } else { "stopping" };
         ApiError::Unavailable(format!("this node is {state}; use another node"))
     }
@@ -39,7 +39,7 @@ impl Intake {
 /// Waits until this node stops accepting clients, and returns the error to send them.
 pub async fn closed(intake: &mut watch::Receiver<Intake>) -> ApiError {
     let closed = intake.wait_for(|intake| *intake != Intake::Open).await;
-    closed.map_or(Intake::Stopping, |intake| *intake).farewell()
+    closed.map_or(Intake::Stopping, |intake| *intake).refusal()
 }
 
 /// Keeps `intake` up to date for as long as the node runs.

@@ -248,7 +248,8 @@ impl Local {
             let store = Store::open(world, raft, own.place, timing.journal_bytes).await?;
             Ok::<_, StoreError>((store, incoming))
         };
-        let (store, incoming) = self.disk_wait.persevere(world, &self.config.data, open).await?;
+        let (store, incoming) =
+            self.disk_wait.retry_on_disk_fault(world, &self.config.data, open).await?;
         if let Some(state) = seed {
             self.found_from(state, own, &store).await?;
         }
@@ -362,7 +363,7 @@ impl Local {
             (own.stage == Stage::Empty).then_some(Step::Into { stage, cluster, node })
         };
         let step = |_| self.folder.take_step(into);
-        self.disk_wait.persevere(&self.world, &self.config.data, step).await.map(drop)
+        self.disk_wait.retry_on_disk_fault(&self.world, &self.config.data, step).await.map(drop)
     }
 
     /// Returns each peer's `Hello` reply, or the reason why there is none.

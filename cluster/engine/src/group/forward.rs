@@ -36,8 +36,8 @@ use tracing::field::display;
 use crate::error::api_error::ApiError;
 use crate::group::shard::{Group, GroupStatus, ProposeError};
 use crate::metrics::Metrics;
-use crate::metrics::labels::About;
-use crate::net::peers::{NodeChannels, judge};
+use crate::metrics::labels::OpLabels;
+use crate::net::peers::{NodeChannels, classify};
 use crate::task::fair::Sender;
 use crate::task::request;
 
@@ -111,7 +111,7 @@ impl Forwarder {
     /// and never will be applied.
     pub async fn propose(&self, op: Op, timeout: Duration) -> Result<Outcome, ApiError> {
         let began = Instant::now();
-        let about = About::op(&op);
+        let about = OpLabels::op(&op);
         let deadline = began + timeout;
         if let Some(track) = self.group.read(|state| deferred::queued_by(&op, state)) {
             self.confirm(track, deadline).await?;
@@ -144,7 +144,7 @@ impl Forwarder {
             self.check_replaceable(replace).await?;
         }
         let began = Instant::now();
-        let traced = Began::now().map(|at| (at, About::op(&op).what));
+        let traced = Began::now().map(|at| (at, OpLabels::op(&op).what));
         let proposed = self.group.propose(op, deadline.saturating_duration_since(began)).await;
         if proposed.is_ok() {
             self.metrics.committed(began.elapsed());
@@ -157,7 +157,7 @@ impl Forwarder {
 
     /// Waits until this node has applied everything that any node acknowledged before the call.
     pub async fn catch_up(&self, timeout: Duration) -> Result<(), ApiError> {
-        let deadline = Instant::now() + self.group.distance().allow_for(timeout);
+        let deadline = Instant::now() + self.group.distance().extend_timeout(timeout);
         let goal = self
             .at_leader(RequestKind::Read, deadline, |leader| async {
                 match leader {
@@ -168,7 +168,7 @@ impl Forwarder {
                         let mut client = ForwardClient::new(channel);
                         match timeout_at(deadline, client.barrier(request)).await {
                             Ok(Ok(reply)) => Ok(reply.into_inner().applied),
-                            Ok(Err(status)) => Err(judge(&status)),
+                            Ok(Err(status)) => Err(classify(&status)),
                             Err(_) => Err(ApiError::Unknown),
                         }
                     }
@@ -303,8 +303,8 @@ impl Forwarder {
 
 /// Logs a rejection by a room or by the state at `info`, and everything else at `debug`. Refusals are logged at `info` by the
 /// code that answers the client.
-fn log_outcome(about: About, outcome: &Result<Outcome, ApiError>, took: Duration) {
-    let About { what, session, room } = about;
+fn log_outcome(about: OpLabels, outcome: &Result<Outcome, ApiError>, took: Duration) {
+    let OpLabels { what, session, room } = about;
     let session = session.map(display);
     let room = room.map(display);
     let request = request::current().map(display);

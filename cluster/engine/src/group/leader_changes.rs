@@ -60,7 +60,7 @@ impl LeaderChanges {
     }
 
     /// Adds the number of leader changes to the metrics page.
-    pub fn tell(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         let help = "Changes of the leader that this node has seen.";
         page.counter("jam_server_leader_changes_seen_total", help, self.seen.load(Relaxed));
     }

@@ -1,9 +1,9 @@
 //! One Raft group and its rooms, as the rest of a node sees it. Openraft's own types stay behind it.
 
-mod doze;
 mod edge_lease;
 mod electorate;
 mod holders;
+mod idle_backoff;
 mod inspect;
 mod propose;
 mod raise;
@@ -17,9 +17,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-pub use doze::Doze;
 pub(crate) use edge_lease::EdgeLease;
 pub use holders::TooFewCopies;
+pub use idle_backoff::IdleBackoff;
 use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::limits::OPERATION_BYTES_MAX;
@@ -241,7 +241,7 @@ impl Group {
     /// Returns how recently this node had contact: as a follower with the leader, or as the leader with a majority.
     pub fn contact(&self) -> Contact {
         let handle = &self.inner.handle;
-        contact::judge(handle.heard.silent_for(Instant::now()), handle.election_max())
+        contact::classify(handle.heard.silent_for(Instant::now()), handle.election_max())
     }
 
     /// Returns the free-space accounting of the disk that holds Raft's files.

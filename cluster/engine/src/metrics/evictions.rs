@@ -36,7 +36,7 @@ impl Default for Evictions {
 
 impl Evictions {
     /// Counts one evicted session.
-    pub fn note(&self, evicted: Evicted) {
+    pub fn record(&self, evicted: Evicted) {
         match evicted {
             Evicted::NeverUsed => self.never_used.inc(),
             Evicted::Idle => self.idle.inc(),
@@ -73,9 +73,9 @@ mod tests {
     #[test]
     fn each_kind_is_counted_and_logged_once() {
         let evictions = Evictions::default();
-        evictions.note(Evicted::NeverUsed);
-        evictions.note(Evicted::Idle);
-        evictions.note(Evicted::Idle);
+        evictions.record(Evicted::NeverUsed);
+        evictions.record(Evicted::Idle);
+        evictions.record(Evicted::Idle);
         evictions.log();
         assert_eq!(evictions.logged.load(Relaxed), 3);
         let mut page = Page::default();

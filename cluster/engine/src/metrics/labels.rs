@@ -43,7 +43,7 @@ impl fmt::Debug for ShortHash {
 
 /// The log fields that describe an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct About {
+pub struct OpLabels {
     /// The kind of operation.
     pub what: &'static str,
     /// The session that sent the operation, if there is one.
@@ -52,7 +52,7 @@ pub struct About {
     pub room: Option<ShortHash>,
 }
 
-impl About {
+impl OpLabels {
     /// Describes `op`.
     pub fn op(op: &Op) -> Self {
         let session = match op {
@@ -88,12 +88,12 @@ mod tests {
             command: Some(Command { kind: Some(Kind::Create(create)) }),
             ..Default::default()
         };
-        let about = About::op(&Op::Command(command.clone()));
+        let about = OpLabels::op(&Op::Command(command.clone()));
         let said = format!("{about:?}");
         for secret in ["kitchen", "ABCDEFGHJK", "secret"] {
             assert!(!said.contains(secret), "{said}");
         }
-        assert_eq!((about.what, about), ("create", About::op(&Op::Command(command))));
+        assert_eq!((about.what, about), ("create", OpLabels::op(&Op::Command(command))));
         assert_eq!(about.room.expect("a room").to_string().len(), 8);
     }
 }

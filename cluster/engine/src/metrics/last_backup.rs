@@ -12,7 +12,7 @@ const FILE: &str = "last-backup";
 const DOWNLOAD_FILE: &str = "last-download";
 
 /// Records the time of a successful backup. Blocks.
-pub fn note(disk: &dyn Disk, data: &Path, now_unix: i64) -> io::Result<()> {
+pub fn record(disk: &dyn Disk, data: &Path, now_unix: i64) -> io::Result<()> {
     replace_secret(disk, &data.join(FILE), format!("{now_unix}\n").as_bytes())
 }
 
@@ -22,7 +22,7 @@ pub fn read(disk: &dyn Disk, data: &Path) -> Option<i64> {
 }
 
 /// Records the time of a backup download. Blocks.
-pub fn note_download(disk: &dyn Disk, data: &Path, now_unix: i64) -> io::Result<()> {
+pub fn record_download(disk: &dyn Disk, data: &Path, now_unix: i64) -> io::Result<()> {
     replace_secret(disk, &data.join(DOWNLOAD_FILE), format!("{now_unix}\n").as_bytes())
 }
 

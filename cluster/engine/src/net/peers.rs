@@ -49,7 +49,7 @@ impl Distance {
 
     /// Returns the timeout of an exchange that may take `near` on a LAN. It adds two round trips to connect, one for the call,
     /// and two for the leader to hear a majority.
-    pub fn allow_for(&self, near: Duration) -> Duration {
+    pub fn extend_timeout(&self, near: Duration) -> Duration {
         near + self.round_trip() * 5
     }
 }
@@ -127,7 +127,7 @@ impl NodeChannels {
         let metadata = request.metadata_mut();
         metadata.insert(FORWARDED_KEY, MetadataValue::from_static("1"));
         self.credential.sign(metadata);
-        request::sign(metadata);
+        request::propagate(metadata);
         request
     }
 
@@ -143,7 +143,7 @@ pub fn is_forwarded<T>(request: &Request<T>) -> bool {
 }
 
 /// Classifies a failed call to a peer. The error's [`kind`](ApiError::kind) says whether the peer may have executed the request.
-pub fn judge(status: &Status) -> ApiError {
+pub fn classify(status: &Status) -> ApiError {
     match ErrorCode::of(status) {
         Some(code) => classify_code(status.code(), code, status.message()),
         None if never_sent(status) => ApiError::NoQuorum,
@@ -154,7 +154,7 @@ pub fn judge(status: &Status) -> ApiError {
     }
 }
 
-/// As [`judge`], for an error that came with a stable code.
+/// As [`classify`], for an error that came with a stable code.
 pub fn classify_code(grpc: Code, code: ErrorCode, message: &str) -> ApiError {
     match code {
         ErrorCode::NotLeader => ApiError::NotLeader,
@@ -188,20 +188,20 @@ mod tests {
         let request = links.request(jam_proto::wire::v1::ListRoomsRequest {});
         assert!(is_forwarded(&request));
         let status = rooms.list_rooms(request).await.expect_err("nobody is there");
-        assert_eq!(judge(&status), ApiError::NoQuorum);
+        assert_eq!(classify(&status), ApiError::NoQuorum);
     }
 
     #[test]
     fn a_request_that_may_have_run_is_not_classified_as_refused() {
-        assert_eq!(judge(&ApiError::Unknown.into()), ApiError::Unknown);
-        assert_eq!(judge(&Status::unavailable("connection reset")), ApiError::Unknown);
-        assert_eq!(judge(&ApiError::NotLeader.into()), ApiError::NotLeader);
+        assert_eq!(classify(&ApiError::Unknown.into()), ApiError::Unknown);
+        assert_eq!(classify(&Status::unavailable("connection reset")), ApiError::Unknown);
+        assert_eq!(classify(&ApiError::NotLeader.into()), ApiError::NotLeader);
     }
 
     #[test]
     fn a_refusal_is_passed_on_as_it_was() {
         let status = Status::from(ApiError::Limit("too long".to_owned()));
-        let refusal = judge(&status);
+        let refusal = classify(&status);
         assert_eq!(refusal.kind(), ErrorKind::Refused);
         let relayed = Status::from(refusal);
         assert_eq!(relayed.code(), status.code());

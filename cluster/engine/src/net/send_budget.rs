@@ -208,7 +208,7 @@ impl Line {
 
     fn track(self: &Arc<Self>, bytes: Bytes, share: Share, may_stall: bool) -> Bytes {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
-        let response = abort::of_this_task();
+        let response = abort::current_handle();
         lock(&self.unsent).push_back(UnsentPiece {
             number,
             since: Instant::now(),

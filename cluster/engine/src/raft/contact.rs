@@ -46,7 +46,7 @@ pub fn silence_max(election_max: Duration) -> Duration {
 }
 
 /// Classifies the contact of a node that last heard a live leader `silent` ago.
-pub fn judge(silent: Silence, election_max: Duration) -> Contact {
+pub fn classify(silent: Silence, election_max: Duration) -> Contact {
     match silent {
         Silence::For(silent) if silent < silence_max(election_max) => Contact::Live,
         // If no leader was heard since the start, the cluster may have advanced for as long as this node was down.
@@ -163,18 +163,18 @@ mod tests {
     fn contact_is_stale_after_a_second_or_ten_election_timeouts() {
         assert_eq!(silence_max(MS(95)), MS(1000));
         assert_eq!(silence_max(MS(700)), MS(7000));
-        let classified = |silent| judge(Silence::For(silent), MS(95));
+        let classified = |silent| classify(Silence::For(silent), MS(95));
         assert_eq!(classified(MS(0)), Contact::Live);
         assert_eq!(classified(MS(999)), Contact::Live);
         assert_eq!(classified(MS(1000)), Contact::Stale(MS(1000)));
-        assert_eq!(judge(Silence::For(MS(6999)), MS(700)), Contact::Live);
-        assert_eq!(judge(Silence::For(MS(7000)), MS(700)), Contact::Stale(MS(7000)));
+        assert_eq!(classify(Silence::For(MS(6999)), MS(700)), Contact::Live);
+        assert_eq!(classify(Silence::For(MS(7000)), MS(700)), Contact::Stale(MS(7000)));
     }
 
     #[test]
     fn a_node_that_heard_nobody_yet_is_stale_from_its_start() {
-        assert_eq!(judge(Silence::SinceStart(MS(0)), MS(95)), Contact::Stale(MS(0)));
-        assert_eq!(judge(Silence::SinceStart(MS(300)), MS(95)).stale_ms(), Some(300));
+        assert_eq!(classify(Silence::SinceStart(MS(0)), MS(95)), Contact::Stale(MS(0)));
+        assert_eq!(classify(Silence::SinceStart(MS(300)), MS(95)).stale_ms(), Some(300));
         assert_eq!(Contact::Live.stale_ms(), None);
     }
 

@@ -10,6 +10,7 @@ use openraft::{Config, RaftNetworkFactory, SnapshotPolicy};
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 
+use super::address_hints::AddressHints;
 use super::admission::Admissions;
 use super::contact::{LastHeard, Lease};
 use super::incoming::Refusals;
@@ -25,7 +26,6 @@ use super::store::Store;
 use super::transfers::Transfers;
 use super::type_config::{PacedTypes, TypeConfig};
 use super::types::{PeerNode, Types};
-use super::whereabouts::Whereabouts;
 use crate::disk::identity::Identity;
 
 /// The delays between retries of replication to an unreachable node.
@@ -145,7 +145,7 @@ pub struct Handle<C: TypeConfig = Types> {
     pub(super) stood_down_in: AtomicU64,
     /// The rate-limited log of messages that were not passed to Raft.
     pub refusals: Refusals,
-    pub(crate) whereabouts: Whereabouts,
+    pub(crate) address_hints: AddressHints,
 }
 
 /// A node's Raft, whose timeouts follow the measured round trips.
@@ -251,7 +251,7 @@ impl<C: TypeConfig> Handle<C> {
             drained: watch::Sender::default(),
             stood_down_in: AtomicU64::default(),
             refusals: Refusals::default(),
-            whereabouts: Whereabouts::default(),
+            address_hints: AddressHints::default(),
         })
     }
 
@@ -307,7 +307,7 @@ impl<C: TypeConfig> Handle<C> {
 
     /// Returns the address at which to call the member `id`, whose address in the membership is `known`.
     pub(crate) fn peer_address(&self, id: u64, known: &str) -> String {
-        let own = self.whereabouts.lock().own.clone().filter(|_| self.own.node == Some(id));
+        let own = self.address_hints.lock().own.clone().filter(|_| self.own.node == Some(id));
         own.unwrap_or_else(|| self.links.address_of(id, known))
     }
 

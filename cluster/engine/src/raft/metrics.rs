@@ -35,7 +35,7 @@ impl Default for StoreMetrics {
 
 impl StoreMetrics {
     /// Adds the metrics to `page`.
-    pub fn tell(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         page.add(&self.syncs);
         let help = "Snapshots that this node built, or took from a leader.";
         page.counter("jam_snapshots_saved_total", help, self.snapshots.load(Relaxed));

@@ -16,15 +16,15 @@ type Commits = Mutex<BTreeMap<BTreeSet<u64>, u64>>;
 pub(crate) struct SongFence(Arc<RwLock<Commits>>);
 
 /// A guard that is held from before the holders of a song are counted until its log entry is applied.
-pub(crate) struct Passage {
+pub(crate) struct SongPermit {
     commits: OwnedRwLockReadGuard<Commits>,
     holders: BTreeSet<u64>,
 }
 
 impl SongFence {
     /// Waits until no change of voters is running.
-    pub(crate) async fn pass(&self, holders: BTreeSet<u64>) -> Passage {
-        Passage { commits: self.0.clone().read_owned().await, holders }
+    pub(crate) async fn enter(&self, holders: BTreeSet<u64>) -> SongPermit {
+        SongPermit { commits: self.0.clone().read_owned().await, holders }
     }
 
     /// Holds back new songs until the guard is dropped. Each report is a Raft id, and the log index at which that node held all
@@ -42,8 +42,8 @@ impl SongFence {
     }
 }
 
-impl Passage {
-    pub(crate) fn committed_at(self, index: u64) {
+impl SongPermit {
+    pub(crate) fn record_commit(self, index: u64) {
         let mut commits = self.commits.lock().unwrap_or_else(PoisonError::into_inner);
         let last = commits.entry(self.holders).or_default();
         *last = index.max(*last);
@@ -59,13 +59,13 @@ mod tests {
     #[tokio::test]
     async fn a_report_from_before_a_song_promotes_only_its_holders() {
         let fence = SongFence::default();
-        let passage = fence.pass([1, 2].into()).await;
+        let permit = fence.enter([1, 2].into()).await;
         assert!(fence.close(&[(3, 9)]).now_or_never().is_none(), "it waits for the song");
-        passage.committed_at(10);
+        permit.record_commit(10);
         assert!(fence.close(&[(2, 9), (3, 9)]).await.is_none());
         let closed = fence.close(&[(2, 9), (3, 10)]).await.expect("both hold it");
-        assert!(fence.pass([1].into()).now_or_never().is_none(), "songs wait for the change");
+        assert!(fence.enter([1].into()).now_or_never().is_none(), "songs wait for the change");
         drop(closed);
-        assert!(fence.pass([1].into()).now_or_never().is_some());
+        assert!(fence.enter([1].into()).now_or_never().is_some());
     }
 }

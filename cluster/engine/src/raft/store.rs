@@ -92,7 +92,7 @@ impl Store {
     }
 
     /// Returns the store's metrics.
-    pub(crate) fn figures(&self) -> &StoreMetrics {
+    pub(crate) fn metrics(&self) -> &StoreMetrics {
         &self.shared.metrics
     }
 

@@ -40,7 +40,7 @@ impl Expiry {
     }
 
     /// Returns the seconds until a room expires, once half of its time has passed.
-    pub fn warning(self, state: &Shard, code: &RoomCode, now: SharedTime) -> Option<u64> {
+    pub fn expires_in_secs(self, state: &Shard, code: &RoomCode, now: SharedTime) -> Option<u64> {
         let idle = idle_for(state, code, now).filter(|idle| *idle >= self.after / 2)?;
         Some(self.after.saturating_sub(idle).as_secs())
     }

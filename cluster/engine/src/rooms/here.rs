@@ -19,7 +19,7 @@ const REFRESH: Duration = Duration::from_secs(5);
 
 /// The rooms that have a stream at this node.
 #[derive(Default)]
-pub struct HereFeeds(Mutex<BTreeMap<RoomCode, Feed>>);
+pub struct ListenerFeeds(Mutex<BTreeMap<RoomCode, Feed>>);
 
 #[derive(Default)]
 struct Feed {
@@ -27,7 +27,7 @@ struct Feed {
     sent: Option<(Here, Instant)>,
 }
 
-impl HereFeeds {
+impl ListenerFeeds {
     /// Subscribes to a room. The receiver is marked as changed as soon as there is a message.
     pub fn subscribe(&self, room: &RoomCode) -> watch::Receiver<Bytes> {
         let mut feeds = self.lock();

@@ -21,7 +21,7 @@ const SESSIONS_MIN: usize = 1024;
 
 /// The rate limiter. It stores when each session's bucket will be full again, so a full bucket needs no entry.
 #[derive(Debug)]
-pub struct Rates {
+pub struct CommandRateLimiter {
     began: Instant,
     inner: Mutex<Inner>,
 }
@@ -33,14 +33,14 @@ struct Inner {
     sweep_at: usize,
 }
 
-impl Default for Rates {
+impl Default for CommandRateLimiter {
     fn default() -> Self {
         let inner = Inner { full_ns: BTreeMap::new(), sweep_at: SESSIONS_MIN };
         Self { began: Instant::now(), inner: Mutex::new(inner) }
     }
 }
 
-impl Rates {
+impl CommandRateLimiter {
     /// Counts a command of a session, which weighs as much as `count` ordinary ones.
     ///
     /// # Errors
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn only_the_session_that_exceeds_its_burst_has_to_wait() {
-        let rates = Rates::default();
+        let rates = CommandRateLimiter::default();
         let now = Instant::now();
         for _ in 0..COMMANDS.burst {
             assert_eq!(rates.take(session(1), 1, now), Ok(()));
@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn many_in_flight_from_many_sessions_are_not_refused() {
-        let rates = Rates::default();
+        let rates = CommandRateLimiter::default();
         let begin = Instant::now();
         // 256 sessions that wait for each response send 20,000 commands per second for a minute.
         for number in 0..1_200_000_u32 {
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn made_up_sessions_are_not_kept() {
-        let rates = Rates::default();
+        let rates = CommandRateLimiter::default();
         let begin = Instant::now();
         for number in 0..100_000_u32 {
             let now = begin + number * Duration::from_micros(10);

@@ -341,7 +341,7 @@ impl Subscription {
     }
 
     /// Notes that the watcher requests its next message. Returns false if it has been dropped in the meantime.
-    pub fn asked(&self) -> bool {
+    pub fn note_request(&self) -> bool {
         let mut progress = lock(&self.progress);
         if matches!(*progress, Progress::Dropped) {
             return false;
@@ -351,7 +351,7 @@ impl Subscription {
     }
 
     /// Returns a callback for when the watcher reads a part of its current message. Each call restarts the timeout.
-    pub fn takes_on(&self) -> impl Fn() + Send + use<> {
+    pub fn progress_callback(&self) -> impl Fn() + Send + use<> {
         let progress = Arc::clone(&self.progress);
         move || {
             let mut progress = lock(&progress);
@@ -362,7 +362,7 @@ impl Subscription {
     }
 
     /// Notes that the watcher was handed a message, which starts the timeout.
-    pub fn given(&self) {
+    pub fn note_delivery(&self) {
         let mut progress = lock(&self.progress);
         if matches!(*progress, Progress::Waiting) {
             *progress = Progress::Reading(Instant::now());

@@ -12,13 +12,13 @@ tokio::task_local! {
 }
 
 /// Makes `work` abortable. This is not an `async fn`, which would store a second copy of `work` for each of many requests.
-pub fn endable<F: Future<Output = ()>>(work: F) -> impl Future<Output = ()> + use<F> {
+pub fn with_abort_handle<F: Future<Output = ()>>(work: F) -> impl Future<Output = ()> + use<F> {
     let (work, handle) = abortable(work);
     // An error only means that the task was aborted.
     ABORT_HANDLE.scope(handle, work).map(drop)
 }
 
 /// Returns the handle that aborts the running task, if the task is abortable.
-pub fn of_this_task() -> Option<AbortHandle> {
+pub fn current_handle() -> Option<AbortHandle> {
     ABORT_HANDLE.try_with(Clone::clone).ok()
 }

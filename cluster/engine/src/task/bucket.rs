@@ -42,7 +42,7 @@ impl Bucket {
     }
 
     /// Adds `count` tokens, up to the bucket's capacity.
-    pub fn earn(&mut self, count: u32, now: Instant) {
+    pub fn refill(&mut self, count: u32, now: Instant) {
         let owed = self.full_at.saturating_duration_since(now);
         self.full_at = now + owed.saturating_sub(self.every * count);
     }
@@ -73,9 +73,9 @@ mod tests {
         let mut bucket = Bucket::new(1, EVERY, now);
         let waits: Vec<Duration> = (0..3).map(|_| bucket.reserve(1, now)).collect();
         assert_eq!(waits, [Duration::ZERO, EVERY, EVERY * 2]);
-        bucket.earn(2, now);
+        bucket.refill(2, now);
         assert_eq!(bucket.reserve(1, now), EVERY);
-        bucket.earn(100, now);
+        bucket.refill(100, now);
         assert!(bucket.take(1, now) && !bucket.take(1, now), "it is never more than full");
     }
 }

@@ -15,7 +15,7 @@ use jam_world::Clock;
 use pin_project_lite::pin_project;
 
 /// An account that CPU time is charged to.
-pub trait Payer: Send + Sync {
+pub trait CpuAccount: Send + Sync {
     /// Returns the clock that measures CPU time.
     fn clock(&self) -> &dyn Clock;
     /// Charges `used_us` microseconds of CPU time.
@@ -31,26 +31,28 @@ pub trait Payer: Send + Sync {
 
 tokio::task_local! {
     /// The account that the running task works for.
-    static PAYER: Arc<dyn Payer>;
+    static CPU_ACCOUNT: Arc<dyn CpuAccount>;
 }
 
-/// Runs `work`, and charges the work that it delegates to `payer`. The CPU time of `work` itself is not charged here.
+/// Runs `work`, and charges the work that it delegates to `cpu_account`. The CPU time of `work` itself is not charged here.
 pub fn on_behalf_of<T>(
-    payer: Arc<dyn Payer>,
+    cpu_account: Arc<dyn CpuAccount>,
     work: impl Future<Output = T>,
 ) -> impl Future<Output = T> {
-    PAYER.scope(payer, work)
+    CPU_ACCOUNT.scope(cpu_account, work)
 }
 
 /// Like [`on_behalf_of`], but for one synchronous step.
-pub fn step_on_behalf_of<T>(payer: Arc<dyn Payer>, step: impl FnOnce() -> T) -> T {
-    PAYER.sync_scope(payer, step)
+pub fn step_on_behalf_of<T>(cpu_account: Arc<dyn CpuAccount>, step: impl FnOnce() -> T) -> T {
+    CPU_ACCOUNT.sync_scope(cpu_account, step)
 }
 
 /// Wraps `work` for another task, so that its CPU time is charged to the running task's account.
-pub fn passed_on<F: Future>(work: F) -> impl Future<Output = F::Output> + use<F> {
-    match payer() {
-        Some(payer) => PAYER.scope(payer.clone(), Charged { payer, work }).left_future(),
+pub fn delegated<F: Future>(work: F) -> impl Future<Output = F::Output> + use<F> {
+    match cpu_account() {
+        Some(cpu_account) => {
+            CPU_ACCOUNT.scope(cpu_account.clone(), Charged { cpu_account, work }).left_future()
+        }
         None => work.right_future(),
     }
 }
@@ -58,7 +60,7 @@ pub fn passed_on<F: Future>(work: F) -> impl Future<Output = F::Output> + use<F>
 pin_project! {
     /// A future whose polls are charged to an account.
     struct Charged<F> {
-        payer: Arc<dyn Payer>,
+        cpu_account: Arc<dyn CpuAccount>,
         #[pin]
         work: F,
     }
@@ -69,15 +71,15 @@ impl<F: Future> Future for Charged<F> {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
         let this = self.project();
-        charged(this.payer.as_ref(), || this.work.poll(context))
+        charged(this.cpu_account.as_ref(), || this.work.poll(context))
     }
 }
 
-/// Like [`passed_on`], but for work on another thread.
-pub fn passed_to_thread<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
-    let payer = payer();
-    move || match payer {
-        Some(payer) => charged(payer.as_ref(), work),
+/// Like [`delegated`], but for work on another thread.
+pub fn delegated_to_thread<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
+    let cpu_account = cpu_account();
+    move || match cpu_account {
+        Some(cpu_account) => charged(cpu_account.as_ref(), work),
         None => work(),
     }
 }
@@ -85,22 +87,22 @@ pub fn passed_to_thread<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
 /// Records that the running task's client has shown a valid invite. Its login is charged to the invite, and its address is
 /// refunded the cost of a page load. The caller limits how often this happens.
 pub fn admit_guest(device: DeviceId, invite: InviteId) {
-    payer().into_iter().for_each(|payer| payer.admit_guest(device, invite));
+    cpu_account().into_iter().for_each(|cpu_account| cpu_account.admit_guest(device, invite));
 }
 
 /// Announces that the running task is about to receive its first clock probe.
 pub fn expect_first_probe() {
-    payer().into_iter().for_each(|payer| payer.expect_probe(false));
+    cpu_account().into_iter().for_each(|cpu_account| cpu_account.expect_probe(false));
 }
 
 /// Waits until the client is within its share. Call it between a clock probe's two stamps: the client subtracts that time, while
 /// a wait anywhere else would shift its clock.
 pub async fn wait_between_stamps() {
-    let Some(payer) = payer() else { return };
-    if let Some(turn) = payer.turn() {
+    let Some(cpu_account) = cpu_account() else { return };
+    if let Some(turn) = cpu_account.turn() {
         turn.await;
     }
-    payer.expect_probe(true);
+    cpu_account.expect_probe(true);
 }
 
 /// Runs `work`, and returns its result and the CPU time that it used, in microseconds.
@@ -111,12 +113,12 @@ pub fn timed<T>(clock: &dyn Clock, work: impl FnOnce() -> T) -> (T, u32) {
     (done, u32::try_from(used_us).unwrap_or(u32::MAX))
 }
 
-fn payer() -> Option<Arc<dyn Payer>> {
-    PAYER.try_with(Arc::clone).ok()
+fn cpu_account() -> Option<Arc<dyn CpuAccount>> {
+    CPU_ACCOUNT.try_with(Arc::clone).ok()
 }
 
-fn charged<T>(payer: &dyn Payer, work: impl FnOnce() -> T) -> T {
-    let (done, used_us) = timed(payer.clock(), work);
-    payer.charge(used_us);
+fn charged<T>(cpu_account: &dyn CpuAccount, work: impl FnOnce() -> T) -> T {
+    let (done, used_us) = timed(cpu_account.clock(), work);
+    cpu_account.charge(used_us);
     done
 }

@@ -88,7 +88,7 @@ pub struct FairQueue<T> {
     quota: usize,
     flows: BTreeMap<Flow, RoundRobin<Option<SessionId>, T>>,
     turns: VecDeque<Flow>,
-    recent: Company<Flow>,
+    recent: RecentClients<Flow>,
     /// The usage of the flows whose window is still open.
     usage: BTreeMap<Flow, Usage>,
     count: usize,
@@ -105,7 +105,14 @@ impl<T> FairQueue<T> {
     pub fn new(quota: usize) -> Self {
         let flows = BTreeMap::new();
         let turns = VecDeque::new();
-        Self { quota, flows, turns, recent: Company::default(), usage: BTreeMap::new(), count: 0 }
+        Self {
+            quota,
+            flows,
+            turns,
+            recent: RecentClients::default(),
+            usage: BTreeMap::new(),
+            count: 0,
+        }
     }
 
     /// Returns the number of waiting items.
@@ -117,7 +124,7 @@ impl<T> FairQueue<T> {
     pub fn push(&mut self, sender: Sender, item: T, now: Instant) {
         let flow = sender.flow();
         if flow != Flow::Nodes {
-            self.recent.note(flow, now);
+            self.recent.record(flow, now);
         }
         let waiting = self.flows.entry(flow).or_insert_with(|| {
             self.turns.push_back(flow);
@@ -222,20 +229,20 @@ impl<K: Copy + Ord, T> RoundRobin<K, T> {
 
 /// Detects whether a client is the only active one, by remembering the last two distinct clients.
 #[derive(Debug)]
-pub struct Company<K> {
+pub struct RecentClients<K> {
     last: Option<(K, Instant)>,
     before: Option<(K, Instant)>,
 }
 
-impl<K> Default for Company<K> {
+impl<K> Default for RecentClients<K> {
     fn default() -> Self {
         Self { last: None, before: None }
     }
 }
 
-impl<K: PartialEq> Company<K> {
+impl<K: PartialEq> RecentClients<K> {
     /// Records that `client` is active.
-    pub fn note(&mut self, client: K, now: Instant) {
+    pub fn record(&mut self, client: K, now: Instant) {
         if self.last.as_ref().is_some_and(|(last, _)| *last != client) {
             self.before = self.last.take();
         }

@@ -12,7 +12,7 @@ pub async fn run<T: Send + 'static>(
     work: impl Future<Output = T> + Send + 'static,
 ) -> T {
     let mut task = JoinSet::new();
-    task.spawn_on(cpu_share::passed_on(work), runtime);
+    task.spawn_on(cpu_share::delegated(work), runtime);
     match task.join_next().await.expect("it was spawned") {
         Ok(done) => done,
         Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),

@@ -80,7 +80,7 @@ pub fn scope<F: Future>(
 }
 
 /// Adds the current request id to a call to another node.
-pub fn sign(metadata: &mut MetadataMap) {
+pub fn propagate(metadata: &mut MetadataMap) {
     if let Some(id) = current() {
         // An id consists of hex digits, a dash and decimal digits, so it is always a valid value.
         if let Ok(value) = MetadataValue::try_from(id.to_string()) {
@@ -106,7 +106,7 @@ mod tests {
         assert_eq!(current(), None);
         let passed_on = scope(Some(id), async {
             let mut metadata = MetadataMap::new();
-            sign(&mut metadata);
+            propagate(&mut metadata);
             of(&metadata.into_headers())
         });
         assert_eq!(passed_on.await, Some(id));

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use jam_proto::shard::Shard;
 
-use crate::group::shard::{Doze, Group, GroupStatus};
+use crate::group::shard::{Group, GroupStatus, IdleBackoff};
 use crate::task::poll;
 use crate::time::clock::NodeClock;
 
@@ -51,7 +51,7 @@ impl Leader {
     /// Runs a job for as long as the node runs.
     pub async fn repeat<J: Job>(self, mut job: J) {
         let mut statuses = self.group.status_changes();
-        let mut doze = Doze::default();
+        let mut idle_backoff = IdleBackoff::default();
         loop {
             let interval = job.interval();
             if interval < FOLLOWER_INTERVAL_MIN && !leads(&statuses.borrow()) {
@@ -61,7 +61,7 @@ impl Leader {
                     () = poll::pause(FOLLOWER_INTERVAL_MIN) => {}
                 }
             } else {
-                doze.pause(&self.group, interval).await;
+                idle_backoff.pause(&self.group, interval).await;
             }
             job.clean_up();
             if self.has(J::NEEDS) {

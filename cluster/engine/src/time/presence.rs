@@ -200,7 +200,13 @@ impl Presence {
 
     /// Returns the counts of a room, and up to `names` listeners unless the caller's `known` version is current. Versions
     /// differ between terms.
-    pub fn page(&self, room: &RoomCode, names: usize, term: u64, known: u64) -> RoomListeners {
+    pub fn room_listeners(
+        &self,
+        room: &RoomCode,
+        names: usize,
+        term: u64,
+        known: u64,
+    ) -> RoomListeners {
         let inner = self.lock();
         let Some(in_room) = inner.rooms.get(room) else { return RoomListeners::default() };
         let version = in_room.version ^ term.reverse_bits();

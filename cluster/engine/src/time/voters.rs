@@ -44,7 +44,7 @@ impl Voters {
     /// Returns the quickest reading of each voter that replies within [`READ_TIMEOUT`]. The best running clock is read again if
     /// it narrowly misses the limit.
     pub async fn read(&self) -> Vec<Reading> {
-        let deadline = Instant::now() + self.group.distance().allow_for(READ_TIMEOUT);
+        let deadline = Instant::now() + self.group.distance().extend_timeout(READ_TIMEOUT);
         let status = self.group.status();
         let others = status.members.iter().filter(|one| one.voter && one.id != status.id);
         let mut readings =

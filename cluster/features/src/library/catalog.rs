@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_engine::group::shard::Doze;
+use jam_engine::group::shard::IdleBackoff;
 use jam_people::Requester;
 use jam_proto::ids::RoomCode;
 use jam_proto::library::{Selection, Viewer};
@@ -56,7 +56,7 @@ impl CatalogService {
 
     /// Indexes changes as they come, so that the next search has little left to do.
     pub async fn follow(self: Arc<Self>) {
-        let (mut indexed, mut doze) = (0, Doze::default());
+        let (mut indexed, mut idle_backoff) = (0, IdleBackoff::default());
         loop {
             let revision = self.changes.group.read(|state| state.library().revision());
             if revision != indexed {
@@ -68,7 +68,7 @@ impl CatalogService {
                     tracing::warn!(%error, "can't update the search index");
                 }
             }
-            doze.pause(&self.changes.group, FOLLOW_INTERVAL).await;
+            idle_backoff.pause(&self.changes.group, FOLLOW_INTERVAL).await;
         }
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Forwarder, Leader, RequestKind};
 use jam_engine::group::shard::Group;
-use jam_engine::net::peers::judge;
+use jam_engine::net::peers::classify;
 use jam_engine::task::poll;
 use jam_people::Requester;
 use jam_proto::author::Author;
@@ -93,7 +93,7 @@ impl BridgesService {
             let Leader::There(leader) = leader else { return self.answer(call).await };
             let request = self.forwarder.links().request(call);
             let answer = BridgeRelayClient::new(leader.channel).relay(request).await;
-            answer.map(Response::into_inner).map_err(|status| judge(&status))
+            answer.map(Response::into_inner).map_err(|status| classify(&status))
         };
         timeout_at(deadline, answer).await.unwrap_or(Err(ApiError::Unknown))
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{self, Forwarder, RequestKind};
-use jam_engine::net::peers::judge;
+use jam_engine::net::peers::classify;
 use jam_engine::task::poll;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::ids::PersonId;
@@ -74,7 +74,7 @@ impl Liveness {
             forward::Leader::Here => self.relay(beats).await,
             forward::Leader::There(it) => HeartbeatsClient::new(it.channel).relay(beats).await,
         };
-        sent.map(drop).map_err(|status| judge(&status))
+        sent.map(drop).map_err(|status| classify(&status))
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::{MutexGuard, PoisonError};
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
-use jam_engine::net::peers::judge;
+use jam_engine::net::peers::classify;
 use jam_proto::ids::check_text;
 use jam_proto::limits::USER_NAME_BYTES_MAX;
 use jam_proto::people::secrets::RefreshToken;
@@ -54,7 +54,7 @@ impl Directory {
 
     pub async fn step_approval(&self, step: ApprovalStep) -> Result<Approval, ApiError> {
         self.expect_daily("login by code").await?;
-        let deadline = Instant::now() + self.group.distance().allow_for(LEADER_TIMEOUT);
+        let deadline = Instant::now() + self.group.distance().extend_timeout(LEADER_TIMEOUT);
         let step = &step;
         let attempt = |leader: Leader| async move {
             let Leader::There(LeaderEndpoint { channel, .. }) = leader else {
@@ -65,7 +65,7 @@ impl Directory {
             let reply = timeout_at(deadline, client.step(request)).await;
             match reply {
                 Ok(Ok(reply)) => Ok(reply.into_inner()),
-                Ok(Err(status)) => Err(judge(&status)),
+                Ok(Err(status)) => Err(classify(&status)),
                 Err(_) => Err(ApiError::Unknown),
             }
         };

@@ -56,6 +56,6 @@ pub(super) fn signed<T>(
 ) -> Result<Request<T>, Status> {
     let mut request = Request::new(message);
     cluster.sign(node, request.metadata_mut())?;
-    request::sign(request.metadata_mut());
+    request::propagate(request.metadata_mut());
     Ok(request)
 }

@@ -114,8 +114,8 @@ impl Transfer {
         if self.bytes_left == 0 {
             let directory = self.operator.web.accounts.directory.clone();
             let now = directory.now_unix();
-            let noted =
-                directory.in_folder(move |disk, data| last_backup::note_download(disk, data, now));
+            let noted = directory
+                .in_folder(move |disk, data| last_backup::record_download(disk, data, now));
             if let Err(error) = noted.await {
                 tracing::warn!(%error, "could not record the download of a backup");
             }

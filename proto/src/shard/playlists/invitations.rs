@@ -139,7 +139,7 @@ impl Shard {
         if room.member_role(&author).is_some() {
             return Ok(());
         }
-        room.expect_place_for(&author, self.settings.cap(Cap::Members))?;
+        room.expect_capacity_for(&author, self.settings.cap(Cap::Members))?;
         if let Some(full) = self.refusal_to_grow(weight::ENTRY_BYTES) {
             return Err(full);
         }

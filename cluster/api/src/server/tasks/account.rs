@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use futures_util::future::BoxFuture;
-use jam_engine::task::cpu_share::Payer;
+use jam_engine::task::cpu_share::CpuAccount;
 use jam_proto::ids::{DeviceId, InviteId};
 use jam_world::Clock;
 use tokio::time::{Instant, sleep};
 
-use super::shares::{Holder, Share, Shares};
+use super::shares::{Share, ShareOwner, Shares};
 use crate::server::visit::Visit;
 
 /// The number of steps from the reply to one clock probe until the next probe is timestamped: writes, a report, pings and the
@@ -50,7 +50,7 @@ impl Account {
         })
     }
 
-    pub fn log_in(&self, device: Holder, group: impl FnOnce() -> Holder) {
+    pub fn log_in(&self, device: ShareOwner, group: impl FnOnce() -> ShareOwner) {
         if self.own.load().first().is_some_and(|share| share.holder != device) {
             self.own.store(Arc::new([device, group()].map(|it| self.shares.share(it)).into()));
         }
@@ -91,7 +91,7 @@ impl Reservation {
         let now = Instant::now();
         for share in &self.own[..self.contested] {
             let usage = &mut *share.usage();
-            usage.bucket.earn(self.step_us, now);
+            usage.bucket.refill(self.step_us, now);
             if let Some(took_us) = took_us {
                 usage.bucket.reserve(took_us, now);
                 // A moving average over about the last dozen steps.
@@ -101,7 +101,7 @@ impl Reservation {
     }
 }
 
-impl Payer for Account {
+impl CpuAccount for Account {
     fn clock(&self) -> &dyn Clock {
         self.shares.clock.as_ref()
     }
@@ -115,9 +115,9 @@ impl Payer for Account {
 
     fn admit_guest(&self, device: DeviceId, invite: InviteId) {
         if let [address] = &self.own.load()[..] {
-            address.usage().bucket.earn(PAGE_LOAD_US, Instant::now());
+            address.usage().bucket.refill(PAGE_LOAD_US, Instant::now());
         }
-        self.log_in(Holder::Device(device), || Holder::Invite(invite));
+        self.log_in(ShareOwner::Device(device), || ShareOwner::Invite(invite));
     }
 
     fn turn(&self) -> Option<BoxFuture<'static, ()>> {

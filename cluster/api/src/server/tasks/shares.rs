@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jam_engine::net::prefix::Prefix;
 use jam_engine::task::bucket::Bucket;
-use jam_engine::task::fair::Company;
+use jam_engine::task::fair::RecentClients;
 use jam_proto::ids::{DeviceId, InviteId, PersonId, TrackId};
 use jam_world::Clock;
 use tokio::time::Instant;
@@ -23,7 +23,7 @@ const GROUP_BURST_US: u32 = 100_000;
 /// The owner of a share. Work without a login is charged to its address, and work with one to its device and that device's
 /// group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Holder {
+pub(crate) enum ShareOwner {
     Address(Prefix),
     Device(DeviceId),
     /// The group of all guests who joined through one invite link.
@@ -36,7 +36,7 @@ pub(crate) enum Holder {
     Caches,
 }
 
-impl Holder {
+impl ShareOwner {
     /// Returns the burst in µs, and the time in which one µs is refilled.
     fn allowance(self) -> (u32, Duration) {
         match self {
@@ -58,19 +58,19 @@ pub struct Shares {
 #[derive(Debug, Default)]
 struct Inner {
     /// The shares that are in use or have not been refilled yet.
-    shares: BTreeMap<Holder, Arc<Share>>,
+    shares: BTreeMap<ShareOwner, Arc<Share>>,
     /// Unused shares are dropped when the map reaches this size.
     sweep_at: usize,
     /// The addresses and devices that are active.
-    clients: Company<Holder>,
+    clients: RecentClients<ShareOwner>,
     /// The addresses and groups that are active.
-    groups: Company<Holder>,
+    groups: RecentClients<ShareOwner>,
 }
 
 /// The CPU share of one holder.
 #[derive(Debug)]
 pub(super) struct Share {
-    pub holder: Holder,
+    pub holder: ShareOwner,
     usage: Mutex<Usage>,
 }
 
@@ -87,7 +87,7 @@ impl Shares {
         Self { clock, inner: Mutex::default() }
     }
 
-    pub(super) fn share(&self, holder: Holder) -> Arc<Share> {
+    pub(super) fn share(&self, holder: ShareOwner) -> Arc<Share> {
         let mut inner = lock(&self.inner);
         if let Some(known) = inner.shares.get(&holder) {
             return known.clone();
@@ -108,8 +108,8 @@ impl Shares {
     pub(super) fn contested<'a>(&self, own: &'a [Arc<Share>], now: Instant) -> &'a [Arc<Share>] {
         let (Some(client), Some(group)) = (own.first(), own.last()) else { return &[] };
         let mut inner = lock(&self.inner);
-        inner.clients.note(client.holder, now);
-        inner.groups.note(group.holder, now);
+        inner.clients.record(client.holder, now);
+        inner.groups.record(group.holder, now);
         if inner.groups.has_others(&group.holder, now) {
             return own;
         }

@@ -102,9 +102,9 @@ impl HttpBody for MeteredBody {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let Self { throttle, body } = &mut *self;
-        let payer = throttle.account.clone();
+        let cpu_account = throttle.account.clone();
         throttle.poll(context, |context| {
-            cpu_share::step_on_behalf_of(payer, || Pin::new(body).poll_frame(context))
+            cpu_share::step_on_behalf_of(cpu_account, || Pin::new(body).poll_frame(context))
         })
     }
 

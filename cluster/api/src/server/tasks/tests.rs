@@ -60,7 +60,7 @@ async fn delay_of_steps(tasks: &Tasks, clock: &Arc<WorkClock>) -> Duration {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_has_used_up_its_share_rests_while_others_are_there() {
+async fn a_client_over_its_share_is_delayed_while_others_are_active() {
     let clock = Arc::<WorkClock>::default();
     let limiter = Arc::new(Limiter::new(None, Proxies::default()));
     let shares = Arc::new(Shares::new(clock.clone()));
@@ -144,7 +144,7 @@ async fn work_in_other_tasks_is_charged_to_the_connection() {
     let began = Instant::now();
     let handler = async move {
         let work = async move { clock.0.fetch_add(2 * BURST_NS, Ordering::Relaxed) };
-        tokio::spawn(cpu_share::passed_on(work)).await.expect("it worked");
+        tokio::spawn(cpu_share::delegated(work)).await.expect("it worked");
     };
     busy.task(handler).await;
     // The burst covered half of the work.
@@ -193,7 +193,7 @@ impl Party {
 
     fn guest(&self, device: u8, link: u8) -> Tasks {
         let tasks = self.anonymous.charged_to(Self::ADDRESS.into());
-        tasks.log_in(DeviceId([device; 16]), || Holder::Invite(InviteId([link; 16])));
+        tasks.log_in(DeviceId([device; 16]), || ShareOwner::Invite(InviteId([link; 16])));
         tasks
     }
 
@@ -281,7 +281,7 @@ async fn signed_requests_are_charged_to_their_track_and_not_to_the_cache() {
     party.anonymous.task(async {}).await;
     let busy = signed(1);
     for tasks in [&busy, &party.anonymous] {
-        cpu_share::Payer::charge(tasks.0.as_ref(), 2 * BURST_US);
+        cpu_share::CpuAccount::charge(tasks.0.as_ref(), 2 * BURST_US);
         assert!(!wait(tasks).is_zero());
     }
     assert!(wait(&signed(2)).is_zero());

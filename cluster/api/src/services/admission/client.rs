@@ -17,7 +17,7 @@ use jam_proto::people::{Denial, Kind};
 use super::token::{bearer, presented};
 use crate::calls::Call;
 use crate::config::origins::share_with_all;
-use crate::server::{Holder, Tasks};
+use crate::server::{ShareOwner, Tasks};
 use crate::services::http::parse_track;
 
 /// What a request comes in by.
@@ -93,7 +93,7 @@ impl Pass {
                     shard.people().get(claims.person).filter(|it| it.kind == Kind::Guest)?;
                 Some(guest.rooms.values().next()?.invite)
             });
-            invite.map_or(Holder::Person(claims.person), Holder::Invite)
+            invite.map_or(ShareOwner::Person(claims.person), ShareOwner::Invite)
         });
     }
 

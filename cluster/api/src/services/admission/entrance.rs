@@ -37,7 +37,7 @@ impl Entrance {
     /// Judges a token as if a request had presented it. An empty one stands for none.
     pub fn enter(self, token: &str) -> Result<Entered, ApiError> {
         let people = self.admission.people.get().ok_or(Denial::Behind)?;
-        self.judge(people, token).inspect_err(|refusal| people.count(refusal))
+        self.authorize(people, token).inspect_err(|refusal| people.count(refusal))
     }
 
     /// Admits the connection of an app that has authenticated at `/rest`. Its password may be in the body, which admission does not read.
@@ -47,7 +47,7 @@ impl Entrance {
         Ok(())
     }
 
-    fn judge(&self, people: &Arc<Directory>, token: &str) -> Result<Entered, ApiError> {
+    fn authorize(&self, people: &Arc<Directory>, token: &str) -> Result<Entered, ApiError> {
         let mut request = Request::get(AS_FOR.path());
         if let Some(proxied) = self.proxied {
             request = request.extension(proxied);
@@ -56,7 +56,7 @@ impl Entrance {
             request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
         }
         let request = request.body(Body::empty()).map_err(|_| ApiError::WrongToken)?;
-        let (who, pass) = self.admission.judge(&request, &AS_FOR.call(), &self.caller)?;
+        let (who, pass) = self.admission.authorize(&request, &AS_FOR.call(), &self.caller)?;
         let principal = match pass {
             Pass::Own(principal) => principal,
             Pass::Shared | Pass::Address { .. } => Principal::Unverified,

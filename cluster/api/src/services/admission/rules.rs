@@ -11,11 +11,11 @@ const UNKNOWN: &str = "this node does not know the peer token that it was given:
                        --peer-token-file, and while tokens change give every node both of them";
 const NO_CLIENT_TOKEN: &str = "this node has no --peer-token-file and asks nodes for the client token: start the calling \
                                node with the same --token-file, or give all nodes a --peer-token-file";
-const OTHER_DOOR: &str = "nodes use a separate port here (--peer-listen): the address of this node in --peers must be \
+const USE_PEER_PORT: &str = "nodes use a separate port here (--peer-listen): the address of this node in --peers must be \
                           that of its --peer-advertise";
-const OPERATORS_DOOR: &str = "metrics and administration use a separate port here (--admin-listen): use that address, also as --servers \
+const USE_ADMIN_PORT: &str = "metrics and administration use a separate port here (--admin-listen): use that address, also as --servers \
                               for `jam cluster`";
-const CLIENTS_DOOR: &str =
+const USE_CLIENT_PORT: &str =
     "this port is for metrics and administration (--admin-listen): use the address of --listen";
 const NO_CERTIFICATE: &str = "a node accepts calls from other nodes only with a certificate: start the calling node with --peer-cert";
 const EXPOSED: &str = "this node has a public --public-url or was called through a proxy, so node calls need credentials: give all \
@@ -99,30 +99,30 @@ pub struct Arrival {
 ///
 /// # Errors
 /// Why it may not.
-pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival) -> Result<Who, ApiError> {
+pub fn authorize(serves: Serves, rule: PeerRule, arrival: Arrival) -> Result<Who, ApiError> {
     let call = arrival.call;
     let is_nodes = arrival.is_forwarded || call.is_for_nodes();
     if serves == Serves::NODES {
         if call.rights == Rights::JoiningNode && rule == PeerRule::Certificate {
             return Ok(Who::Stranger);
         }
-        return judge_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
+        return authorize_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
     }
     if is_nodes && !serves.nodes {
-        let elsewhere = if serves.clients { OTHER_DOOR } else { CLIENTS_DOOR };
+        let elsewhere = if serves.clients { USE_PEER_PORT } else { USE_CLIENT_PORT };
         return Err(ApiError::Forbidden(elsewhere.to_owned()));
     }
     let is_public = call.rights == Rights::Anybody;
     let is_on_this_port = serves.clients || call.is_on_any_port;
     if is_public && !is_on_this_port {
-        return Err(ApiError::Forbidden(CLIENTS_DOOR.to_owned()));
+        return Err(ApiError::Forbidden(USE_CLIENT_PORT.to_owned()));
     }
     let is_client = arrival.has_token || arrival.has_login;
     if is_public {
         return Ok(if is_client { Who::Client } else { Who::Stranger });
     }
     if is_nodes {
-        return judge_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
+        return authorize_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
     }
     let is_metrics = call.path == paths::METRICS.path();
     let has_key = is_client || is_metrics && arrival.has_metrics_token;
@@ -130,13 +130,13 @@ pub fn judge(serves: Serves, rule: PeerRule, arrival: Arrival) -> Result<Who, Ap
         return Err(ApiError::Unauthenticated);
     }
     match matches!(call.rights, Rights::Monitor | Rights::Operator) {
-        true if !serves.operators => Err(ApiError::Forbidden(OPERATORS_DOOR.to_owned())),
-        false if !is_on_this_port => Err(ApiError::Forbidden(CLIENTS_DOOR.to_owned())),
+        true if !serves.operators => Err(ApiError::Forbidden(USE_ADMIN_PORT.to_owned())),
+        false if !is_on_this_port => Err(ApiError::Forbidden(USE_CLIENT_PORT.to_owned())),
         _ => Ok(Who::Client),
     }
 }
 
-fn judge_node(rule: PeerRule, arrival: Arrival) -> Result<(), &'static str> {
+fn authorize_node(rule: PeerRule, arrival: Arrival) -> Result<(), &'static str> {
     if arrival.has_certificate {
         return Ok(());
     }

@@ -26,20 +26,20 @@ fn said(rule: PeerRule, path: &str, far: bool, token: bool, peer_token: PeerToke
         has_certificate: false,
         has_login: false,
     };
-    let judged = judge(Serves::ALL, rule, arrival);
+    let verdict = authorize(Serves::ALL, rule, arrival);
     if !path.starts_with(PEER_PATHS) {
         // With the mark, it is judged as a call between nodes.
-        let marked = judge(Serves::ALL, rule, Arrival { is_forwarded: true, ..arrival });
+        let marked = authorize(Serves::ALL, rule, Arrival { is_forwarded: true, ..arrival });
         let open = matches!(path, "/livez" | "/readyz");
-        let node = judge(Serves::ALL, rule, Arrival { call: Call::of(RAFT), ..arrival });
-        assert_eq!(marked, if open { judged.clone() } else { node }, "{arrival:?}");
+        let node = authorize(Serves::ALL, rule, Arrival { call: Call::of(RAFT), ..arrival });
+        assert_eq!(marked, if open { verdict.clone() } else { node }, "{arrival:?}");
     }
     let who = match (path.starts_with(PEER_PATHS), token) {
         (true, _) => Who::Node,
         (false, true) => Who::Client,
         (false, false) => Who::Stranger,
     };
-    judged.map_or_else(
+    verdict.map_or_else(
         |refusal| refusal.code().to_string(),
         |came| {
             assert_eq!(came, who, "{arrival:?}");
@@ -74,7 +74,7 @@ fn a_door_is_for_those_whom_it_serves() {
                 has_certificate: false,
                 has_login: false,
             };
-            let at = |serves| judge(serves, PeerRule::Token, arrival);
+            let at = |serves| authorize(serves, PeerRule::Token, arrival);
             let nodes = at(Serves::NODES).map_err(|refusal| refusal.code().to_string());
             let known = peer_token == PeerToken::Known;
             assert_eq!(nodes, known.then_some(Who::Node).ok_or("peer_token".to_owned()));
@@ -138,7 +138,7 @@ fn a_certificate_makes_a_node_and_nothing_else_does_where_one_is_wanted() {
             has_certificate: false,
             has_login: false,
         };
-        assert!(judge(Serves::NODES, Certificate, arrival).is_err(), "{path}");
+        assert!(authorize(Serves::NODES, Certificate, arrival).is_err(), "{path}");
         let arrival = Arrival {
             from_loopback: false,
             has_token: false,
@@ -150,7 +150,7 @@ fn a_certificate_makes_a_node_and_nothing_else_does_where_one_is_wanted() {
         };
         for rule in [Certificate, Loopback, Token, TokenOrNone] {
             assert_eq!(
-                judge(Serves::NODES, rule, arrival).ok(),
+                authorize(Serves::NODES, rule, arrival).ok(),
                 Some(Who::Node),
                 "{rule:?} {path}"
             );
@@ -172,8 +172,8 @@ fn operators_have_a_door_of_their_own_where_they_want_one() {
             has_certificate: false,
             has_login: false,
         };
-        let judged = judge(serves, PeerRule::Token, arrival);
-        judged.map_or_else(|refusal| refusal.code().to_string(), |_| "ok".to_owned())
+        let verdict = authorize(serves, PeerRule::Token, arrival);
+        verdict.map_or_else(|refusal| refusal.code().to_string(), |_| "ok".to_owned())
     };
     for (path, at_clients, at_operators) in [
         (ROOMS, "ok", "forbidden"),

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Forwarder, Leader, RequestKind};
 use jam_engine::group::shard::{Group, Member};
-use jam_engine::net::peers::judge;
+use jam_engine::net::peers::classify;
 use jam_proto::shard::Shard;
 use jam_proto::wire::peer::v1::votes_client::VotesClient;
 use jam_proto::wire::peer::v1::votes_server::Votes;
@@ -64,7 +64,7 @@ impl Rebalancer {
             let Leader::There(leader) = leader else { return self.rebalance_here().await };
             let request = self.forwarder.links().request(RebalanceRequest {});
             let reply = VotesClient::new(leader.channel).rebalance(request).await;
-            reply.map(Response::into_inner).map_err(|status| judge(&status))
+            reply.map(Response::into_inner).map_err(|status| classify(&status))
         };
         self.forwarder.at_leader(RequestKind::Edit, Instant::now() + TIMEOUT, attempt).await
     }

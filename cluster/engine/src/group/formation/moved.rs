@@ -32,7 +32,7 @@ pub(super) fn follow(local: &Local, own: &Identity, raft: &Arc<PacedHandle>) {
     let links = local.links.clone();
     let advertised = local.advertised.subscribe();
     let announces = local.is_managed;
-    raft.whereabouts.lock().own = Some(config.addresses.peers.clone());
+    raft.address_hints.lock().own = Some(config.addresses.peers.clone());
     let seeker =
         Seeker { config: config.clone(), own: own.clone(), links: links.clone(), announces };
     tokio::spawn(seeker.run(Arc::downgrade(raft)));
@@ -86,7 +86,7 @@ impl AddressReporter {
         let own = &self.config.addresses.peers;
         let peers = self.config.peers.iter().filter(|(place, _)| **place != self.own.place);
         let mut addresses: Vec<String> = peers.map(|(_, address)| address.clone()).collect();
-        addresses.extend(handle.whereabouts.lock().hints.clone());
+        addresses.extend(handle.address_hints.lock().hints.clone());
         let members = handle.members().into_iter();
         addresses.extend(members.map(|(id, it)| handle.peer_address(id, &it.addresses.peers)));
         let mut asked = BTreeSet::from([own.clone()]);

@@ -43,7 +43,7 @@ impl Seeker {
         while let Some(handle) = raft.upgrade() {
             let candidates = self.candidates(&handle);
             let announce_to = self.announcement_targets(&handle);
-            let own = handle.whereabouts.lock().own.clone().filter(|_| self.announces);
+            let own = handle.address_hints.lock().own.clone().filter(|_| self.announces);
             let own = own.unwrap_or_default();
             let interval = POLL_INTERVAL * if handle.heard.is_alone() { 2 } else { 1 };
             drop(handle);
@@ -56,7 +56,7 @@ impl Seeker {
     }
 
     fn candidates(&self, handle: &PacedHandle) -> Vec<AddressCandidate> {
-        let claims = std::mem::take(&mut handle.whereabouts.lock().claims);
+        let claims = std::mem::take(&mut handle.address_hints.lock().claims);
         let lacks_majority = handle.lacks_majority();
         let candidates = handle.latest_members().into_iter().filter_map(|(id, member)| {
             let flag = self.config.peers.get(&member.place).filter(|_| lacks_majority);
@@ -74,11 +74,11 @@ impl Seeker {
 
     fn announcement_targets(&self, handle: &PacedHandle) -> BTreeSet<String> {
         let contact =
-            contact::judge(handle.heard.silent_for(Instant::now()), handle.election_max());
+            contact::classify(handle.heard.silent_for(Instant::now()), handle.election_max());
         if !self.announces || contact.is_live() {
             return BTreeSet::new();
         }
-        let hints = handle.whereabouts.lock().hints.clone();
+        let hints = handle.address_hints.lock().hints.clone();
         let others =
             handle.latest_members().into_iter().filter(|(id, _)| self.own.node != Some(*id));
         others.map(|(id, it)| handle.peer_address(id, &it.addresses.peers)).chain(hints).collect()

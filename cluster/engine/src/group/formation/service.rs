@@ -88,7 +88,7 @@ impl Peer for PeerService {
         });
         if let Some(handle) = self.running.get() {
             if certified == Some(hello.place) && !hello.address.is_empty() {
-                handle.whereabouts.lock().claims.insert(hello.place, hello.address.clone());
+                handle.address_hints.lock().claims.insert(hello.place, hello.address.clone());
             }
             let replacement = handle.state.read().shard.replacement(hello.place);
             // A Raft id that is already in the membership is offered only to the data folder that holds it.

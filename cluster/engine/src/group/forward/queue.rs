@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 
 use super::{LeaderEndpoint, answer};
 use crate::error::api_error::ApiError;
-use crate::net::peers::{NodeChannels, judge};
+use crate::net::peers::{NodeChannels, classify};
 use crate::task::batches::{BatchSink, Limits, run_batches};
 use crate::task::fair::{Flow, Sender};
 use crate::task::request::{self, RequestId};
@@ -141,7 +141,7 @@ impl BatchSink for ForwardSink {
                 }
                 Ok(Err(status)) => {
                     for caller in answers {
-                        let _ = caller.send(Err(judge(&status)));
+                        let _ = caller.send(Err(classify(&status)));
                     }
                 }
                 // All callers have timed out by now.

@@ -41,7 +41,7 @@ impl Group {
 
     /// Adds the store's metrics to `page`.
     pub fn tell(&self, page: &mut Page) {
-        self.inner.handle.store.figures().tell(page);
+        self.inner.handle.store.metrics().write_metrics(page);
         let health = self.inner.handle.store.health().borrow().clone();
         let help = "1 while this node can't write its log, and waits for its disk.";
         page.gauge("jam_disk_stalled", help, u8::from(health.stall.is_some()).into());

@@ -29,11 +29,11 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use tracing::field::display;
 
 use super::{GroupStatus, ProposeError, Stamper, electorate, holders, not_leader};
-use crate::metrics::labels::About;
+use crate::metrics::labels::OpLabels;
 use crate::raft::handle::PacedHandle;
 use crate::raft::link::MESSAGE_BYTES_MAX;
 use crate::raft::members::heard_within;
-use crate::raft::song_fence::Passage;
+use crate::raft::song_fence::SongPermit;
 use crate::raft::type_config::PacedTypes;
 use crate::raft::types::{LogId, Proposal};
 use crate::task::batches::{BatchSink, Limits, run_batches};
@@ -125,7 +125,7 @@ struct Waiting {
     /// Set by whichever comes first: the task that takes the proposal, or the caller that withdraws it.
     claimed: Arc<AtomicBool>,
     answer: Answer,
-    passage: Option<Passage>,
+    permit: Option<SongPermit>,
 }
 
 /// The sending side of the proposal queue.
@@ -160,18 +160,18 @@ impl Proposals {
         if let Some(stall) = self.leading.handle.store.stall() {
             return Err(ProposeError::Stalled(stall));
         }
-        let mut passage = None;
+        let mut permit = None;
         if let Some(holders) = op_info::claimed_holders(&op) {
             let fence = &self.leading.handle.admissions.song_fence;
-            let passed = timeout_at(deadline, fence.pass(holders.iter().copied().collect())).await;
-            passage = Some(passed.map_err(|_| ProposeError::NoQuorum)?);
+            let passed = timeout_at(deadline, fence.enter(holders.iter().copied().collect())).await;
+            permit = Some(passed.map_err(|_| ProposeError::NoQuorum)?);
         }
         let claimed = Arc::<AtomicBool>::default();
         let (answer, mut answered) = oneshot::channel();
         let ended = || ProposeError::Stopped("shutdown was requested".to_owned());
         let sender = Sender::of(&op, &self.leading.handle.state.read().shard);
         let request = request::current();
-        let waiting = Waiting { op, request, opening, claimed: claimed.clone(), answer, passage };
+        let waiting = Waiting { op, request, opening, claimed: claimed.clone(), answer, permit };
         self.queue.send((sender, waiting)).map_err(|_| ended())?;
         let mut next_check = Instant::now() + POLL_INTERVAL;
         let withdrawn = loop {
@@ -225,8 +225,8 @@ impl BatchSink for Proposer {
         let mut answers: Vec<Answer> = Vec::with_capacity(batch.len());
         let mut requests = Vec::with_capacity(batch.len());
         let mut batch_term = None;
-        let mut passages = Vec::new();
-        for Waiting { op, request, opening, claimed, answer, passage } in batch {
+        let mut permits = Vec::new();
+        for Waiting { op, request, opening, claimed, answer, permit } in batch {
             if claimed.swap(true, Ordering::AcqRel) {
                 continue;
             }
@@ -237,10 +237,10 @@ impl BatchSink for Proposer {
             match checked {
                 // The batch becomes one entry, so all proposals must share the term of the first one.
                 Ok(term) if !is_held && *batch_term.get_or_insert(term) == term => {
-                    requests.push((request, About::op(&op)));
+                    requests.push((request, OpLabels::op(&op)));
                     entries.push(self.stamp(op, opening));
                     answers.push(answer);
-                    passages.extend(passage);
+                    permits.extend(permit);
                 }
                 // The caller may have stopped waiting.
                 Ok(_) => drop(answer.send(Err(ProposeError::NotLeader { leader: None }))),
@@ -263,7 +263,7 @@ impl BatchSink for Proposer {
             match written.await {
                 Ok(Ok(written)) => {
                     log_applied(&requests, written.log_id);
-                    passages.into_iter().for_each(|it| it.committed_at(written.log_id.index));
+                    permits.into_iter().for_each(|it| it.record_commit(written.log_id.index));
                     for (answer, outcome) in answers.into_iter().zip(written.data.0) {
                         let _ = answer.send(Ok(outcome));
                     }
@@ -279,13 +279,13 @@ impl BatchSink for Proposer {
 }
 
 /// Logs the index and the term of the entry that applied each request.
-fn log_applied(requests: &[(Option<RequestId>, About)], written: LogId) {
+fn log_applied(requests: &[(Option<RequestId>, OpLabels)], written: LogId) {
     if !tracing::enabled!(tracing::Level::DEBUG) {
         return;
     }
     let entry = written.index;
     let term = written.leader_id.term;
-    for (request, About { what, session, room }) in requests {
+    for (request, OpLabels { what, session, room }) in requests {
         let session = session.map(display);
         let room = room.map(display);
         tracing::debug!(

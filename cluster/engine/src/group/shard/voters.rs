@@ -10,8 +10,8 @@ use tokio::sync::Mutex;
 
 use super::{Group, Member};
 use crate::error::api_error::ApiError;
+use crate::raft::address_hints::AddressHints;
 use crate::raft::types::StoredMembership;
-use crate::raft::whereabouts::Whereabouts;
 
 /// A committed membership with one set of voters.
 pub struct SettledVoters(Arc<StoredMembership>);
@@ -85,8 +85,8 @@ impl Group {
     }
 
     #[doc(hidden)]
-    pub fn whereabouts(&self) -> &Whereabouts {
-        &self.inner.handle.whereabouts
+    pub fn address_hints(&self) -> &AddressHints {
+        &self.inner.handle.address_hints
     }
 }
 

@@ -16,7 +16,7 @@ async fn give(connection: &Arc<Line>, bytes: usize) -> Bytes {
 }
 
 #[tokio::test]
-async fn who_takes_nothing_is_given_no_more_and_is_closed() {
+async fn a_client_that_reads_nothing_gets_no_more_and_is_closed() {
     let connections = Lines::default();
     let stuck = connections.open(peer(1));
     let quick = connections.open(peer(2));
@@ -42,7 +42,7 @@ async fn a_connection_that_holds_an_aborted_response_is_closed() {
     let later = Instant::now() + STUCK_TIMEOUT * 2;
     let giving = connection.clone();
     let (sender, receiver) = tokio::sync::oneshot::channel();
-    tokio::spawn(abort::endable(async move {
+    tokio::spawn(abort::with_abort_handle(async move {
         // The piece outlives its response, as it does in a connection's buffer.
         drop(sender.send(give(&giving, 1).await));
         std::future::pending().await

@@ -44,7 +44,7 @@ impl WatchHub {
     }
 
     /// Writes the lag histogram.
-    pub fn tell(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         page.add(&self.lag.0);
     }
 }

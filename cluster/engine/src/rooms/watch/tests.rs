@@ -98,14 +98,17 @@ fn a_watcher_that_stops_reading_is_dropped() {
     let slow = hub.subscribe(&code(1), Revision(0));
     let quick = hub.subscribe(&code(1), Revision(0));
     let idle = hub.subscribe(&code(1), Revision(0));
-    assert!(slow.asked() && quick.asked() && idle.asked());
-    slow.given();
-    quick.given();
+    assert!(slow.note_request() && quick.note_request() && idle.note_request());
+    slow.note_delivery();
+    quick.note_delivery();
     let later = Instant::now() + SLOW_TIMEOUT;
     assert_eq!(hub.drop_slow(Instant::now()), 0);
-    assert!(quick.asked(), "it has taken its message");
+    assert!(quick.note_request(), "it has taken its message");
     assert_eq!(hub.drop_slow(later), 1);
-    assert_eq!((slow.asked(), quick.asked(), idle.asked()), (false, true, true));
+    assert_eq!(
+        (slow.note_request(), quick.note_request(), idle.note_request()),
+        (false, true, true)
+    );
     assert_eq!(hub.drop_slow(later), 0, "once");
     drop((slow, quick, idle));
     assert_eq!(hub.drop_slow(later), 0);

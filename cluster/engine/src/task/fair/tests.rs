@@ -23,7 +23,7 @@ fn take<T>(queue: &mut FairQueue<T>, most: usize, now: Instant) -> Vec<T> {
 }
 
 #[test]
-fn who_comes_behind_hundreds_is_in_the_next_batch() {
+fn a_client_behind_hundreds_of_items_is_in_the_next_batch() {
     let mut queue = FairQueue::new(64);
     let now = Instant::now();
     for number in 0..400 {

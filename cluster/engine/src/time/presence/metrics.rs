@@ -31,14 +31,14 @@ impl StreamId {
     const FIRST_RELAYED: Self = Self(1 << 63);
 
     /// Returns the id for the stream of a listener whose reports a node relays.
-    pub fn of_page(number: u64) -> Self {
+    pub fn relayed(number: u64) -> Self {
         Self(number | Self::FIRST_RELAYED.0)
     }
 }
 
 impl Presence {
     /// Writes the listener metrics.
-    pub fn tell(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         let PlaybackFaults { underruns, gaps } = self.lock().faults;
         let help = "Times that a listener's sound card got nothing in time.";
         page.counter("jam_listener_underruns_total", help, underruns);
@@ -78,11 +78,11 @@ mod tests {
     fn relayed_listeners_are_counted_separately() {
         let presence = Presence::default();
         let room = RoomCode::from_random(1);
-        for stream in [StreamId(7), StreamId::of_page(0), StreamId::of_page(7)] {
+        for stream in [StreamId(7), StreamId::relayed(0), StreamId::relayed(7)] {
             presence.report(stream, &room, &Default::default(), Default::default(), Instant::now());
         }
         let mut page = Page::default();
-        presence.tell(&mut page);
+        presence.write_metrics(&mut page);
         let kinds =
             "jam_listeners_by_kind{kind=\"cli\"} 1\njam_listeners_by_kind{kind=\"web\"} 2\n";
         assert!(page.text().contains(kinds), "{}", page.text());

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Forwarder, Leader, RequestKind};
-use jam_engine::net::peers::judge;
+use jam_engine::net::peers::classify;
 use jam_engine::task::bucket::Bucket;
 use jam_engine::time::clock::NodeClock;
 use jam_proto::ids::RoomCode;
@@ -74,7 +74,7 @@ impl Reactions {
             Leader::Here => self.post(asked).await,
             Leader::There(it) => ReactionRelayClient::new(it.channel).post(asked).await,
         };
-        reply.map(Response::into_inner).map_err(|status| judge(&status))
+        reply.map(Response::into_inner).map_err(|status| classify(&status))
     }
 
     async fn read_from(
@@ -86,7 +86,7 @@ impl Reactions {
             Leader::Here => self.read(asked).await,
             Leader::There(it) => ReactionRelayClient::new(it.channel).read(asked).await,
         };
-        reply.map(Response::into_inner).map_err(|status| judge(&status))
+        reply.map(Response::into_inner).map_err(|status| classify(&status))
     }
 
     fn room(&self, room: &str) -> Result<watch::Sender<Recent>, ApiError> {

@@ -57,7 +57,7 @@ pub(super) async fn answer<T>(
 ) -> Result<T, ApiError> {
     let answer = timeout(within, call).await.map_err(|_| silent(node))?;
     answer.map(Response::into_inner).map_err(|status| match ErrorCode::of(&status) {
-        Some(ErrorCode::UnsupportedSong | ErrorCode::ItemUnknown) => peers::judge(&status),
+        Some(ErrorCode::UnsupportedSong | ErrorCode::ItemUnknown) => peers::classify(&status),
         Some(_) => ApiError::Unavailable(status.message().to_owned()),
         None => silent(node),
     })

@@ -13,12 +13,12 @@ const ROOMS_MAX: usize = 64;
 
 /// Paces one polling loop whose work depends on the log and on playing rooms.
 #[derive(Default)]
-pub struct Doze {
+pub struct IdleBackoff {
     /// The log index that was applied when the last pause began.
     applied: u64,
 }
 
-impl Doze {
+impl IdleBackoff {
     /// As [`poll::pause`], but for a second if this is the only node, no room plays, and the last round saw the current state.
     /// A new log entry ends that early.
     pub async fn pause(&mut self, group: &Group, interval: Duration) {

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Addresses that were learned outside the log. They are kept in memory only.
 #[derive(Debug, Default)]
-pub struct Whereabouts(Mutex<Known>);
+pub struct AddressHints(Mutex<Known>);
 
 #[derive(Debug, Default)]
 pub struct Known {
@@ -17,7 +17,7 @@ pub struct Known {
     pub claims: BTreeMap<u64, String>,
 }
 
-impl Whereabouts {
+impl AddressHints {
     pub fn lock(&self) -> MutexGuard<'_, Known> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
