@@ -207,14 +207,11 @@ impl Line {
     }
 
     fn track(self: &Arc<Self>, bytes: Bytes, share: Share, may_stall: bool) -> Bytes {
-        let number = self.next.fetch_add(1, Ordering::Relaxed);
         let response = abort::current_handle();
-        lock(&self.unsent).push_back(UnsentPiece {
-            number,
-            since: Instant::now(),
-            may_stall,
-            response,
-        });
+        // The number is taken under the lock, because a piece finds its entry by binary search.
+        let mut unsent = lock(&self.unsent);
+        let number = self.next.fetch_add(1, Ordering::Relaxed);
+        unsent.push_back(UnsentPiece { number, since: Instant::now(), may_stall, response });
         Bytes::from_owner(Piece { bytes, number, connection: self.clone(), _share: share })
     }
 
