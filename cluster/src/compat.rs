@@ -1,4 +1,4 @@
-//! The paths that released programs and log filters know. New code uses the layers.
+//! The paths that released programs and log filters know. New code uses the internal crates.
 
 #[doc(hidden)]
 pub use crate::api::http;
@@ -86,4 +86,12 @@ pub const MOVED_LOG_TARGETS: &[(&str, &str)] = &[
     ("jam_cluster::time_marks", "jam_cluster::time::marks"),
     ("jam_cluster::unique", "jam_cluster::group::unique"),
     ("jam_cluster::watch", "jam_cluster::rooms::watch"),
+    // The modules of these three crates have kept their names.
+    ("jam_cluster", "jam_api"),
+    ("jam_cluster", "jam_engine"),
+    ("jam_cluster", "jam_features"),
+    ("jam_cluster::api", "jam_api::services"),
+    ("jam_cluster::people", "jam_people"),
+    ("jam_cluster::songs", "jam_songs"),
+    ("jam_cluster::web", "jam_web"),
 ];
