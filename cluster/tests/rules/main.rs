@@ -18,6 +18,7 @@ mod site;
 // The tests.
 mod cut_off;
 mod dates;
+mod declared_calls;
 mod edges;
 mod idle_disk;
 mod idle_rooms;
