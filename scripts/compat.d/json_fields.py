@@ -49,7 +49,21 @@ def objects(part: str) -> list[set[str]]:
         found.append({key for it in members(text, start.end()) for key in literal_key(it)})
     for start in re.finditer(SERDE_TYPE, text):
         found.append(set(serde_keys(text, start.end(), start[1])))
+    if part == "cluster":
+        found += exported(rust_source("proto"))
     return [keys for keys in found if keys]
+
+
+def exported(proto: str) -> Iterator[set[str]]:
+    """The fields and records that features add to the node's data export."""
+
+    def keys(start: re.Match[str]) -> list[str]:
+        return [key for it in members(proto, start.end()) for key in re.findall(r'^\s*\(\s*"(\w+)",', it)]
+
+    for start in re.finditer(r'vec!\[(?=\s*\(\s*"\w+",\s*Value::)', proto):
+        yield from ({key} for key in keys(start))
+    for start in re.finditer(r"Value::record\(\[", proto):
+        yield set(keys(start))
 
 
 def members(text: str, start: int) -> Iterator[str]:
