@@ -25,7 +25,7 @@ use crate::raft::handle::Handle;
 use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::type_config::TypeConfig;
 use crate::task::poll;
-use callers::{Callers, PROCESSES_MAX, Process, Verdict};
+use callers::{Callers, PROCESSES_MAX, Process, Word};
 use evidence::{Evidence, Unfit};
 
 /// The timeout of the round before Raft starts. A peer that answers at all does so well within it.
@@ -110,10 +110,10 @@ impl Unique {
                 verdict = state.callers.record_call(folder, process, self.age_ms());
             }
             let (other, claim) = match verdict {
-                Verdict::Alone => (None, Claim::Unsettled),
-                Verdict::Unsettled(other) => (Some(other), Claim::Unsettled),
-                Verdict::Stays(other) => (Some(other), Claim::Stays),
-                Verdict::Ends(other) => (Some(other), Claim::Ends),
+                Word::Alone => (None, Claim::Unsettled),
+                Word::Unsettled(other) => (Some(other), Claim::Unsettled),
+                Word::Stays(other) => (Some(other), Claim::Stays),
+                Word::Ends(other) => (Some(other), Claim::Ends),
             };
             report.other = other.map(|other| other.0.to_vec().into()).unwrap_or_default();
             report.set_claim(claim);
@@ -135,7 +135,7 @@ impl Unique {
             let own = Process { id: self.process, age_ms: self.age_ms() as u64, stays_over };
             let verdict = state.callers.record_call(folder, own, self.age_ms());
             state.evidence.told(verdict);
-            if !matches!(verdict, Verdict::Stays(_)) {
+            if !matches!(verdict, Word::Stays(_)) {
                 return;
             }
         }
@@ -289,12 +289,12 @@ impl Asker {
         state.evidence.removed(report.is_removed);
         let Some(other) = Id::from_wire(&report.other) else { return false };
         let verdict = match report.claim() {
-            Claim::Unsettled => Verdict::Unsettled(other),
-            Claim::Stays => Verdict::Stays(other),
-            Claim::Ends => Verdict::Ends(other),
+            Claim::Unsettled => Word::Unsettled(other),
+            Claim::Stays => Word::Stays(other),
+            Claim::Ends => Word::Ends(other),
         };
-        state.unsettled |= matches!(verdict, Verdict::Unsettled(_));
+        state.unsettled |= matches!(verdict, Word::Unsettled(_));
         state.evidence.told(verdict);
-        matches!(verdict, Verdict::Stays(_))
+        matches!(verdict, Word::Stays(_))
     }
 }

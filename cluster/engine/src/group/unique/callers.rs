@@ -24,7 +24,7 @@ pub struct Process {
 
 /// A member's verdict on a calling process, relative to another process of the same data folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Word {
     /// No other process is known.
     Alone,
     /// The named process started earlier, but may be dead.
@@ -57,7 +57,7 @@ impl Callers {
     }
 
     /// Records a call from a process of `folder` at `now_ms` on this node's clock, and returns the verdict for it.
-    pub fn record_call(&mut self, folder: Id, process: Process, now_ms: i64) -> Verdict {
+    pub fn record_call(&mut self, folder: Id, process: Process, now_ms: i64) -> Word {
         let callers = self.folders.entry(folder).or_default();
         let age_ms = i64::try_from(process.age_ms).unwrap_or(i64::MAX);
         let mut began_ms = now_ms.saturating_sub(age_ms);
@@ -76,19 +76,19 @@ impl Callers {
 }
 
 impl Caller {
-    fn verdict(&self, others: &[Self]) -> Verdict {
+    fn verdict(&self, others: &[Self]) -> Word {
         // Once the other process has acknowledged that it stays, that is final, whatever is learned about their ages later.
         if let Some(other) = others.iter().find(|other| other.stays_over.contains(&self.process)) {
-            return Verdict::Ends(other.process);
+            return Word::Ends(other.process);
         }
         let began = |caller: &Self| (caller.began_ms, caller.process);
         let (earlier, later): (Vec<&Self>, Vec<&Self>) =
             others.iter().partition(|other| began(other) < began(self));
         let unnotified = later.iter().rev().find(|other| !self.stays_over.contains(&other.process));
         match (unnotified, earlier.last()) {
-            (Some(other), _) => Verdict::Stays(other.process),
-            (None, Some(other)) => Verdict::Unsettled(other.process),
-            (None, None) => Verdict::Alone,
+            (Some(other), _) => Word::Stays(other.process),
+            (None, Some(other)) => Word::Unsettled(other.process),
+            (None, None) => Word::Alone,
         }
     }
 }
@@ -101,7 +101,7 @@ mod tests {
     const OLD: Id = Id([2; 16]);
     const NEW: Id = Id([1; 16]);
 
-    fn call(callers: &mut Callers, id: Id, began_ms: i64, over: &[Id], now_ms: i64) -> Verdict {
+    fn call(callers: &mut Callers, id: Id, began_ms: i64, over: &[Id], now_ms: i64) -> Word {
         let age_ms = (now_ms - began_ms) as u64;
         callers.record_call(FOLDER, Process { id, age_ms, stays_over: over.to_vec() }, now_ms)
     }
@@ -109,12 +109,12 @@ mod tests {
     #[test]
     fn the_later_process_ends_once_the_earlier_one_knows_that_it_stays() {
         let mut callers = Callers::default();
-        assert_eq!(call(&mut callers, OLD, 0, &[], 100), Verdict::Alone);
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_100), Verdict::Unsettled(OLD));
-        assert_eq!(call(&mut callers, OLD, 0, &[], 6_000), Verdict::Stays(NEW));
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 6_100), Verdict::Unsettled(OLD));
-        assert_eq!(call(&mut callers, OLD, 0, &[NEW], 6_300), Verdict::Alone);
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 6_400), Verdict::Ends(OLD));
+        assert_eq!(call(&mut callers, OLD, 0, &[], 100), Word::Alone);
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_100), Word::Unsettled(OLD));
+        assert_eq!(call(&mut callers, OLD, 0, &[], 6_000), Word::Stays(NEW));
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 6_100), Word::Unsettled(OLD));
+        assert_eq!(call(&mut callers, OLD, 0, &[NEW], 6_300), Word::Alone);
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 6_400), Word::Ends(OLD));
     }
 
     #[test]
@@ -124,21 +124,21 @@ mod tests {
         for life in 3..40 {
             let now_ms = i64::from(life) * 1000;
             let verdict = call(&mut callers, Id([life; 16]), now_ms, &[], now_ms + 1);
-            assert!(matches!(verdict, Verdict::Unsettled(_)), "{verdict:?}");
+            assert!(matches!(verdict, Word::Unsettled(_)), "{verdict:?}");
         }
         // A call that the dead process had sent arrives late.
         let mut callers = Callers::default();
         call(&mut callers, NEW, 5_000, &[], 5_100);
         call(&mut callers, OLD, 0, &[], 9_000);
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 9_100), Verdict::Unsettled(OLD));
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 9_100), Word::Unsettled(OLD));
     }
 
     #[test]
     fn a_member_that_has_just_started_goes_by_the_age() {
         let mut callers = Callers::default();
         call(&mut callers, NEW, 5_000, &[], 5_100);
-        assert_eq!(call(&mut callers, OLD, -100_000, &[], 5_200), Verdict::Stays(NEW));
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_300), Verdict::Unsettled(OLD));
+        assert_eq!(call(&mut callers, OLD, -100_000, &[], 5_200), Word::Stays(NEW));
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_300), Word::Unsettled(OLD));
     }
 
     #[test]
@@ -146,6 +146,6 @@ mod tests {
         let mut callers = Callers::default();
         call(&mut callers, OLD, 0, &[], 100);
         callers.retain_members(|folder| folder != FOLDER);
-        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_100), Verdict::Alone);
+        assert_eq!(call(&mut callers, NEW, 5_000, &[], 5_100), Word::Alone);
     }
 }

@@ -1,6 +1,6 @@
 //! Decides from the peers' reports whether this node must stop. It does no I/O.
 
-use super::callers::{PROCESSES_MAX, Verdict};
+use super::callers::{PROCESSES_MAX, Word};
 use crate::disk::identity::Id;
 
 /// Why a node must stop. A `place` is the node id given by `--id`.
@@ -79,11 +79,11 @@ impl Evidence {
     }
 
     /// Records a member's verdict concerning another process.
-    pub fn told(&mut self, verdict: Verdict) {
+    pub fn told(&mut self, verdict: Word) {
         match verdict {
-            Verdict::Stays(other) => self.rival(other).stays = true,
-            Verdict::Ends(other) => self.rival(other).ends = true,
-            Verdict::Alone | Verdict::Unsettled(_) => {}
+            Word::Stays(other) => self.rival(other).stays = true,
+            Word::Ends(other) => self.rival(other).ends = true,
+            Word::Alone | Word::Unsettled(_) => {}
         }
     }
 
@@ -144,29 +144,29 @@ mod tests {
         #[derive(Clone, Copy)]
         enum Report {
             Holder(u64),
-            Verdict(Verdict),
+            Word(Word),
         }
-        use Report::{Holder, Verdict as Says};
+        use Report::{Holder, Word as Says};
         let copied = || Some(Unfit::Copied { node: 3, address: None });
         let replaced = |by| Some(Unfit::Replaced { node: 3, place: 3, by });
         for (own, reports, concluded) in [
             // Neither silence nor an undecided verdict stops the process.
             (LOW, vec![], None),
             (LOW, vec![Holder(0)], None),
-            (LOW, vec![Says(Verdict::Alone)], None),
-            (LOW, vec![Says(Verdict::Unsettled(HIGH))], None),
+            (LOW, vec![Says(Word::Alone)], None),
+            (LOW, vec![Says(Word::Unsettled(HIGH))], None),
             // A lagging member reports this node's predecessor.
             (LOW, vec![Holder(2)], None),
             (LOW, vec![Holder(0), Holder(101), Holder(0)], replaced(101)),
-            (LOW, vec![Holder(102), Holder(101), Says(Verdict::Ends(HIGH))], replaced(102)),
-            (LOW, vec![Says(Verdict::Stays(HIGH))], None),
-            (LOW, vec![Says(Verdict::Ends(HIGH))], copied()),
-            (HIGH, vec![Says(Verdict::Ends(LOW)), Says(Verdict::Unsettled(LOW))], copied()),
+            (LOW, vec![Holder(102), Holder(101), Says(Word::Ends(HIGH))], replaced(102)),
+            (LOW, vec![Says(Word::Stays(HIGH))], None),
+            (LOW, vec![Says(Word::Ends(HIGH))], copied()),
+            (HIGH, vec![Says(Word::Ends(LOW)), Says(Word::Unsettled(LOW))], copied()),
             // Members disagree.
-            (LOW, vec![Says(Verdict::Ends(HIGH)), Says(Verdict::Stays(HIGH))], None),
-            (HIGH, vec![Says(Verdict::Stays(LOW)), Says(Verdict::Ends(LOW))], copied()),
+            (LOW, vec![Says(Word::Ends(HIGH)), Says(Word::Stays(HIGH))], None),
+            (HIGH, vec![Says(Word::Stays(LOW)), Says(Word::Ends(LOW))], copied()),
             // The process wins against one rival and loses against another.
-            (LOW, vec![Says(Verdict::Stays(HIGH)), Says(Verdict::Ends(Id([3; 16])))], copied()),
+            (LOW, vec![Says(Word::Stays(HIGH)), Says(Word::Ends(Id([3; 16])))], copied()),
         ] {
             let mut evidence = Evidence::default();
             let mut text = String::new();
@@ -188,7 +188,7 @@ mod tests {
     #[test]
     fn the_error_message_says_what_to_do() {
         let mut evidence = Evidence::default();
-        evidence.told(Verdict::Ends(HIGH));
+        evidence.told(Word::Ends(HIGH));
         evidence.met(HIGH, "127.0.0.1:7703");
         let message = evidence.conclude(LOW, 3, 3).expect("it ends").to_string();
         assert!(
