@@ -19,7 +19,7 @@ import { endedView, entryView } from './room/entry.js';
 const LOADING_AFTER_MS = 150;
 
 const item = async () => (await lazy.item()).itemView;
-/** By the first segment of the path; cluster/api/src/services/app_paths.rs has the same list. @type {Map<string, () => Promise<View>>} */
+/** By the first segment of the path; cluster/api/src/calls/views.rs has the same list. @type {Map<string, () => Promise<View>>} */
 const VIEWS = new Map(
   Object.entries({
     '': async () => (await lazy.home()).homeView,

@@ -41,8 +41,8 @@
 //!    jump is better than half a minute of echo.
 //!
 //! Listeners use [`ClockFollower`]. Nodes use the simpler [`LeaderClock`], since Raft tells them who leads, and
-//! `cluster/src/time` slews the node's own clock to its estimate. Neither type has a clock, a connection or a task: readings go
-//! in, and decisions come out. So `client/src/listener/clock`, `cluster/src/time` and the simulation in `cluster/tests/time` run
+//! `cluster/engine/src/time` slews the node's own clock to its estimate. Neither type has a clock, a connection or a task: readings go
+//! in, and decisions come out. So `client/src/listener/clock`, `cluster/engine/src/time` and the simulation in `cluster/tests/parts/time` run
 //! the same code.
 //!
 //! ```
