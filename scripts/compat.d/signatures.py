@@ -36,7 +36,14 @@ def changes(released: set[Fact], current: set[Fact]) -> list[str]:
     return [
         f"{path}\n  was {text}\n  is  {'; '.join(new for at, new in added if at == path) or 'missing'}"
         for path, text in sorted(released - current)
+        if not is_listed_with_its_type(text, current)
     ]
+
+
+def is_listed_with_its_type(text: str, current: set[Fact]) -> bool:
+    """Rustdoc lists `impl From<A> for B` under both types only while they are in one crate."""
+    implementation, _, owner = text.rpartition(" for ")
+    return any(path.endswith(f"::{owner}") and fact == implementation for path, fact in current)
 
 
 def check(build: Build, files: list[Path], packages: list[str]) -> None:
