@@ -1,7 +1,5 @@
 use super::*;
 
-mod before;
-
 /// A path that a call's pattern matches.
 fn example(call: &Call) -> String {
     let segments = call.path.split('/').map(|it| if it.starts_with('{') { "SECRET" } else { it });
