@@ -15,7 +15,7 @@ mod own_rooms;
 mod position;
 pub(crate) mod target;
 mod tls;
-mod verbs;
+pub(crate) mod verbs;
 pub(crate) mod volume;
 
 use std::io::{IsTerminal, stdout};
