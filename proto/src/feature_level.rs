@@ -49,8 +49,11 @@ impl FeatureLevel {
     /// Rooms resume where an outage stopped them. Requests outlast their authors, and their removal can be undone. Spoken songs
     /// start at their saved position however they become current.
     pub const RESUME: Self = Self(14);
+    /// A reset or the removal of a machine ends the account's inbox invitations. A song that nobody chose is withheld from guests
+    /// also once its list or radio has ended. A guest's recap has no song that stopped early before they came.
+    pub const TRUST: Self = Self(15);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(14);
+    pub const CURRENT: Self = Self(15);
 }
 
 impl fmt::Display for FeatureLevel {

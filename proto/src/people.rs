@@ -78,6 +78,8 @@ pub(crate) struct Effects {
     pub names: Vec<NameChange>,
     /// Somebody has followed an invite, and gets a role.
     pub joined: Option<(RoomCode, Author, Role)>,
+    /// An operator has reset this account.
+    pub reset: Option<PersonId>,
 }
 
 /// The rooms, whose rules judge invites. `None`: below [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).

@@ -95,6 +95,7 @@ impl Applying<'_> {
             Purpose::Reset(person) => {
                 // Whoever had taken the account over keeps no way in.
                 self.void_invites_of(person);
+                self.effects.reset = Some(person);
                 self.end_all_devices(person);
                 self.state.identities.remove(person);
                 self.state.edit(person, |person| person.password.clear());

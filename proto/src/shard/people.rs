@@ -176,6 +176,7 @@ impl Shard {
             expires_unix,
         };
         let (changed, effects) = self.people.apply(request, context);
+        effects.reset.into_iter().for_each(|person| self.end_invitations_of(person));
         let times = times.without_lead();
         let mut events: Vec<_> =
             effects.names.into_iter().flat_map(|name| self.change_name(name, times)).collect();
@@ -275,7 +276,19 @@ impl Shard {
         if !self.has_household_rules() || node == 0 || self.replacement(node) != Some(VACANT) {
             return;
         }
-        for id in self.people.end_rights_of(node, times.aged) {
+        let locked = self.people.end_rights_of(node, times.aged);
+        self.end_roles_of(&locked, times, applied);
+    }
+
+    /// Takes from locked accounts the DJ roles that their machines gave them, and ends their invitations.
+    pub(super) fn end_roles_of(
+        &mut self,
+        locked: &[PersonId],
+        times: Times,
+        applied: &mut Applied,
+    ) {
+        for &id in locked {
+            self.end_invitations_of(id);
             let Some(Person { author, rooms, .. }) = self.people.get(id).cloned() else { continue };
             for (code, _) in rooms.into_iter().filter(|(_, came)| came.role == Role::Dj) {
                 if self.room(&code).is_some_and(|room| room.member_role(&author) == Some(Role::Dj))

@@ -7,7 +7,7 @@ use super::{Edit, expect_at_most, invalid};
 use crate::command::Rejection;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
-use crate::ids::RoomCode;
+use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::library::{PlaylistId, Selection};
 use crate::people::{Person, may_invite};
@@ -90,6 +90,23 @@ impl Shard {
             inbox.invitations.iter().position(|it| it.target == target && it.role == EDITOR)
         {
             self.playlists.edit_inbox(editor, |inbox| inbox.invitations[at].withdrawn = true);
+        }
+    }
+
+    /// Withdraws all that an account has sent. A notice to an editor stays, since it gives nothing.
+    pub(in crate::shard) fn end_invitations_of(&mut self, person: PersonId) {
+        if self.level < FeatureLevel::TRUST {
+            return;
+        }
+        let sender = User::Person(person).to_string();
+        let is_open = |it: &StoredInvitation| it.sender == sender && !it.granted && !it.withdrawn;
+        let inboxes = self.playlists.inboxes().filter(|it| it.invitations.iter().any(is_open));
+        let recipients: Vec<User> = inboxes.filter_map(|it| User::parse(&it.person)).collect();
+        for recipient in recipients {
+            self.playlists.revision += 1;
+            self.playlists.edit_inbox(&recipient, |inbox| {
+                inbox.invitations.iter_mut().for_each(|it| it.withdrawn |= is_open(it));
+            });
         }
     }
 

@@ -6,6 +6,7 @@ use jam_proto::error_code::ErrorCode::{
 };
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::level::{FeatureLevel, needed};
+use jam_proto::people::Purpose;
 use jam_proto::playlists::{INBOX_SECS, Mark};
 use jam_proto::rules::{Access, Setting};
 use jam_proto::shard::Answer;
@@ -16,7 +17,7 @@ use log::playlist_change::Kind;
 use log::social_change::Kind as Social;
 
 use super::steps::{CAT, LIST, Lists, add, follow, remove, reorder, share, user};
-use crate::people::steps::{DAY, by, id};
+use crate::people::steps::{self, DAY, by, id};
 use crate::people::{BOB, GUEST, OPERATOR};
 
 fn start() -> Lists {
@@ -119,6 +120,24 @@ fn an_invitation_to_a_playlist_ends_with_its_senders_right() {
     assert_eq!(lists.edit(CAT, answer(&ids[0], "accept")), Err(InviteVoid));
     lists.done(CAT, answer(&ids[1], "accept"));
     assert_eq!(lists.done(CAT, add(&[1], 0)), 1);
+}
+
+#[test]
+fn a_reset_ends_the_invitations_that_the_account_has_sent() {
+    for (level, left) in [(FeatureLevel::RESUME, 3), (FeatureLevel::TRUST, 1)] {
+        let mut lists = start();
+        lists.0.apply(Op::RaiseLevel(log::RaiseLevel { level: level.0 }));
+        let code = private_room(&mut lists, 2);
+        lists.done(BOB, share("link", &[]));
+        lists.done(OPERATOR, invite(CAT, &LIST, "follower"));
+        lists.done(BOB, invite(CAT, &code, "dj"));
+        lists.done(BOB, invite(CAT, &LIST, "editor"));
+        let ids = open(&lists);
+        lists.0.grant(by(OPERATOR), steps::invite(40, &Purpose::Reset(PersonId([BOB; 16]))));
+        assert_eq!(open(&lists), ids[..left]);
+        assert_eq!(lists.edit(CAT, answer(&ids[1], "accept")).is_ok(), left > 1);
+        lists.assert_restorable();
+    }
 }
 
 #[test]
