@@ -215,6 +215,17 @@ impl Order {
         self.list = Some(list);
     }
 
+    /// Marks the rows that no person chose, while their list or their author still shows that.
+    pub(crate) fn mark_automatic(&mut self) {
+        let is_list_automatic = self.list.as_ref().is_some_and(List::is_automatic);
+        for row in self.current.iter_mut().chain(&mut self.history).chain(&mut self.requests) {
+            row.is_automatic |= match row.id {
+                RowId::List(_) => is_list_automatic,
+                RowId::Request(_) => row.by.is_automatic() && row.placement != Placement::Pinned,
+            };
+        }
+    }
+
     /// Its current song plays on.
     pub(crate) fn end_list(&mut self) {
         self.list = None;

@@ -71,7 +71,7 @@ impl Order {
         }
         self.take_request(id);
         let at = among(&self.requests).unwrap_or(self.requests.len());
-        self.requests.insert(at, Row { placement: Placement::Pinned, ..row });
+        self.requests.insert(at, Row { placement: Placement::Pinned, is_automatic: false, ..row });
         Ok(())
     }
 

@@ -47,6 +47,8 @@ pub struct Row {
     pub(crate) removal: Option<Box<Removal>>,
     /// Takes the turns of an author who was forgotten. All such authors are "someone", and would share one turn.
     pub(crate) stand_in: Option<Author>,
+    /// No person chose this song. It says so once the row has outlasted its list or its place among the picks.
+    pub(crate) is_automatic: bool,
 }
 
 /// How a request left its room.
@@ -79,6 +81,7 @@ impl Row {
             note,
             removal,
             stand_in,
+            is_automatic: false,
         }
     }
 

@@ -91,6 +91,7 @@ impl Row {
             note: self.note.clone(),
             removal: self.removal.as_deref().map(Removal::to_wire),
             stand_in: self.stand_in.as_ref().map(Author::to_ref),
+            automatic: self.is_automatic,
         }
     }
 
@@ -108,6 +109,7 @@ impl Row {
             note: wire.note.clone(),
             removal: wire.removal.as_ref().map(Removal::from_wire).transpose()?.map(Box::new),
             stand_in: wire.stand_in.as_ref().map(|it| person(Some(it))).transpose()?,
+            is_automatic: wire.automatic,
         })
     }
 }

@@ -143,6 +143,9 @@ impl Shard {
             self.play_on(&mut order, room, time);
             order.settle();
         }
+        if self.level >= FeatureLevel::TRUST {
+            order.mark_automatic();
+        }
         Some(order)
     }
 

@@ -5,6 +5,7 @@ use super::table::edit_evening;
 use crate::author::User;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode};
+use crate::level::FeatureLevel;
 use crate::shard::{Shard, Times};
 use crate::wire::log::v1::{RecapReader, SetListSong, StoredRecap};
 
@@ -36,6 +37,27 @@ impl Shard {
             None => songs_before_arrival(self, user.id(), code, recap),
         };
         Ok(recap.songs.get(first..).filter(|songs| !songs.is_empty()).map(|songs| (recap, songs)))
+    }
+
+    /// A recap expects its last song to play to the end. If that was cut short, a guest who arrives now has not heard it.
+    pub(in crate::shard::features) fn end_recap_songs(&mut self, code: &RoomCode, times: Times) {
+        let Some(room) = self.room(code).filter(|_| self.level >= FeatureLevel::TRUST) else {
+            return;
+        };
+        let Some(evening) = self.features.evenings.get(code) else { return };
+        let now = times.effective_in(room);
+        let current = room.at(now).entry.map(|entry| entry.id.0);
+        let is_cut = |song: &SetListSong| song.ended > Some(now.0) && Some(song.entry) != current;
+        let recaps = evening.recap.iter().chain(&evening.earlier_recap);
+        if !recaps.flat_map(|recap| &recap.songs).any(is_cut) {
+            return;
+        }
+        edit_evening(self, code, |evening| {
+            let recaps = evening.recap.iter_mut().chain(&mut evening.earlier_recap);
+            for song in recaps.flat_map(|recap| &mut recap.songs).filter(|song| is_cut(song)) {
+                song.ended = Some(now.0);
+            }
+        });
     }
 
     /// For an export: each room whose set list or recap names a person, with their requests there. Looks at all rooms.

@@ -9,6 +9,7 @@ use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
 use crate::ids::{PersonId, RoomCode, TrackId};
+use crate::level::FeatureLevel;
 use crate::library::{Scope, Selection, Source, SourceId, Viewer};
 use crate::rules::Role;
 use crate::shard::answers::{Answer, Sender};
@@ -84,6 +85,7 @@ impl Shard {
         }
         for code in codes {
             let events = withdraw_withheld(self, &code, times.without_lead());
+            self.end_recap_songs(&code, times.without_lead());
             applied.events.extend((!events.is_empty()).then_some((code, events)));
         }
     }
@@ -124,8 +126,14 @@ fn withdraw_withheld(shard: &mut Shard, code: &RoomCode, times: Times) -> Vec<Ev
         return update.events.into_iter().flat_map(|(_, events)| events).collect();
     }
     let room = &shard.rooms[code];
-    let picks = shard.library.radio.room(code).map(|it| it.queued(room, times.effective_in(room)));
-    let mut picks = picks.unwrap_or_default();
+    let at = times.effective_in(room);
+    let mut picks = if shard.level >= FeatureLevel::TRUST {
+        // A radio does not know the picks that came again by repeat or by *Previous*.
+        let queue = room.queue_at(at).into_iter().enumerate();
+        queue.filter(|(_, it)| it.added_by.is_automatic()).map(|(at, it)| (at, it.id)).collect()
+    } else {
+        shard.library.radio.room(code).map(|it| it.queued(room, at)).unwrap_or_default()
+    };
     picks.retain(|(_, id)| {
         room.entry(*id).is_some_and(|it| shard.is_track_outside(&scope, it.track))
     });

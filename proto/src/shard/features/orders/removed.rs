@@ -32,8 +32,8 @@ impl Shard {
         let rows: Vec<&Row> = before.current.iter().chain(&before.requests).collect();
         let mut removed = Vec::new();
         for (at, row) in rows.iter().enumerate() {
-            if row.is_request() && row.placement != Placement::Repeated && !stayed.contains(&row.id)
-            {
+            let is_chosen = row.is_request() && !row.is_automatic;
+            if is_chosen && row.placement != Placement::Repeated && !stayed.contains(&row.id) {
                 let follower = rows.get(at + 1).map(|next| next.id);
                 // The song that was playing comes back as the next one.
                 let is_current = before.is_current(row.id);

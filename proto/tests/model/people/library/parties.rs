@@ -1,5 +1,7 @@
 //! What guests see, and how long the rights of guests, joined machines and deleted accounts last.
 
+mod trust;
+
 use jam_proto::command::Rejection;
 use jam_proto::ids::{EntryId, InviteId};
 use jam_proto::people::{self, Actor, Denial, Purpose, Request, Role};

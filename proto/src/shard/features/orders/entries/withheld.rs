@@ -17,11 +17,12 @@ impl Update<'_> {
         let is_outside = |id: ItemId| shard.library.item(id).is_some_and(|it| !scope.includes(it));
         let is_automatic = order.list.as_ref().is_some_and(|list| list.is_automatic());
         let is_withheld = |row: &Row| match row.id.key() {
-            Some(_) => is_automatic && row.item.is_some_and(is_outside),
-            None => {
-                row.placement == Placement::Pick
-                    && row.track.is_some_and(|track| shard.is_track_outside(&scope, track))
-            }
+            Some(_) => (is_automatic || row.is_automatic) && row.item.is_some_and(is_outside),
+            None if row.placement != Placement::Pick && !row.is_automatic => false,
+            None => match row.track {
+                Some(track) => shard.is_track_outside(&scope, track),
+                None => row.is_automatic && row.item.is_some_and(is_outside),
+            },
         };
         let has_withheld_row = |entry: &&Entry| {
             shard.library.items_of(entry.track).any(|item| !scope.includes(item))
@@ -35,6 +36,7 @@ impl Update<'_> {
             order.current.take_if(|row| is_withheld(row)).is_some() && !order.is_switching();
         // The current one goes last, so that none of the others begins.
         removed.extend(queue.first().filter(|_| is_heard));
+        order.requests.retain(|row| !row.is_automatic || !is_withheld(row));
         order.picks.retain(|row| !is_withheld(row));
         order.history.retain(|row| !is_withheld(row));
         if let Some(list) = order.list.as_mut().filter(|_| is_automatic) {
