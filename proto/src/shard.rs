@@ -13,6 +13,7 @@ pub(crate) mod levels;
 mod library;
 mod lifetimes;
 mod lost;
+mod machine_accounts;
 mod machines;
 mod nodes;
 mod opening;

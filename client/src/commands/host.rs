@@ -7,6 +7,7 @@ mod account;
 mod backups;
 mod banner;
 mod folder;
+mod founder;
 mod music;
 mod node;
 mod offer;

@@ -5,9 +5,14 @@
 use super::People;
 use super::change::{Change, Purpose};
 use super::invites::Terms;
-use super::person::Kind;
+use super::person::{Kind, Person};
 use crate::ids::{InviteId, PersonId};
 use crate::time::SharedTime;
+
+/// The `--id` of the node that founds a cluster. Only whoever recovered or restored the cluster is tied to it.
+const FOUNDER: u64 = 1;
+/// Stands for the founder of a cluster that somebody else recovers, until the new cluster starts.
+const FORMER_FOUNDER: u64 = u64::MAX;
 
 /// An account that is an operator because its machine has joined.
 #[derive(Clone, Debug, PartialEq)]
@@ -60,14 +65,63 @@ impl People {
                 locked.push(id);
             }
         }
+        self.end_invites_of(&locked, |maker| maker == node, now);
+        locked
+    }
+
+    /// The accounts that are operators because of a machine, each with that machine's `--id`.
+    #[doc(hidden)]
+    pub fn machine_accounts(&self) -> impl Iterator<Item = (&Person, u64)> {
+        let tied = self.joined_hosts.iter().filter(|(_, host)| host.node != 0);
+        tied.filter_map(|(id, host)| Some((self.get(*id)?, host.node)))
+    }
+
+    /// Ties these accounts, and no others, to the founder. Returns whether that has changed anything.
+    pub(crate) fn set_founders(&mut self, founders: &[PersonId]) -> bool {
+        let before = self.joined_hosts.clone();
+        for (id, host) in before.iter().filter(|(_, host)| host.node != 0) {
+            let node = match host.node {
+                _ if founders.contains(id) => FOUNDER,
+                FOUNDER => FORMER_FOUNDER,
+                node => node,
+            };
+            self.joined_hosts.insert(*id, JoinedHost { node, password: String::new() });
+        }
+        self.joined_hosts != before
+    }
+
+    /// As [`Self::end_rights_of`], for all machines but the founder. If one account has to stay, it is that of the earliest machine.
+    pub(crate) fn end_rights_of_joined(&mut self, now: SharedTime) -> Vec<PersonId> {
+        let mut tied: Vec<_> = self.machine_accounts().map(|(it, node)| (node, it.id)).collect();
+        tied.retain(|(node, _)| *node != FOUNDER);
+        tied.sort_unstable();
+        let mut locked = Vec::new();
+        for (_, id) in tied.into_iter().rev() {
+            if self.operators > 1 {
+                self.lock(id);
+                locked.push(id);
+            } else {
+                self.tie(id, FOUNDER);
+            }
+        }
+        self.end_invites_of(&locked, |maker| maker != 0, now);
+        locked
+    }
+
+    /// Ends the invites of locked accounts, and of the machines whose `--id` is selected.
+    fn end_invites_of(
+        &mut self,
+        locked: &[PersonId],
+        is_gone: impl Fn(u64) -> bool,
+        now: SharedTime,
+    ) {
         for (id, invite) in self.invites.all().clone() {
             let is_theirs =
                 |it: &PersonId| invite.by == Some(*it) || invite.purpose == Purpose::Reset(*it);
-            if self.terms(id).node == node || locked.iter().any(is_theirs) {
+            if is_gone(self.terms(id).node) || locked.iter().any(is_theirs) {
                 self.end_invite(id, now);
             }
         }
-        locked
     }
 
     fn lock(&mut self, id: PersonId) {

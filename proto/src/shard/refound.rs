@@ -21,6 +21,7 @@ impl Shard {
             self.apply_own(Op::EndOutage(log::EndOutage::default()));
         }
         self.forget_guests();
+        self.lock_machine_accounts();
         let mut wire = self.to_wire();
         (wire.sessions, wire.replacements, wire.next_node, wire.machines) = Default::default();
         // Raft terms restart, and a leader would mistake an old epoch with its term number for its own.
@@ -40,7 +41,6 @@ impl Shard {
         wire.speakers.iter_mut().for_each(|speakers| speakers.accounts.clear());
         if let Some(people) = &mut wire.people {
             (people.invites, people.keys, people.app_passwords) = Default::default();
-            people.joined_hosts.retain(|host| host.node == 0);
             people.people.iter_mut().for_each(|person| person.devices.clear());
         }
         Self::from_wire(&wire)
@@ -64,7 +64,7 @@ impl Shard {
         requests.any(|row| row.by.id().is_some_and(|id| self.is_guest(id)))
     }
 
-    fn apply_own(&mut self, op: Op) {
+    pub(super) fn apply_own(&mut self, op: Op) {
         let level = levels::needed(&op).0;
         self.apply(self.epoch.term, &log::LogEntry { op: Some(op), level, ..Default::default() });
     }

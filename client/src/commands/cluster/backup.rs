@@ -167,6 +167,9 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
          The new cluster will not overwrite a backup of the old one: rename that file, or `state.jam` in a backup folder.",
         data.display()
     );
+    if contents.state.shard.people().machine_accounts().next().is_some() {
+        steps += "\nThe accounts that came with other machines are locked, and are no operators, until those join again.";
+    }
     if system::is_root() {
         steps += &format!(
             "\nWarning: these files belong to root. If jamd runs as the user jam, as in the package, run: chown -R jam: {}",

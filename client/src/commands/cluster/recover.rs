@@ -35,8 +35,16 @@ pub(super) async fn recover(
     output.remark(&losses);
     let mut writer = jam_backup::seed_writer(data)?;
     download::songs(options, &mut cluster, &state, &mut writer).await?;
-    backup::show_restored(&writer.finish(state)?, data, output);
+    backup::show_restored(&writer.finish(with_own_founders(state))?, data, output);
     Ok(())
+}
+
+/// The accounts that came with the surviving machine keep their rights.
+fn with_own_founders(mut state: State) -> State {
+    let accounts = state.shard.people().machine_accounts();
+    let own = accounts.filter(|(_, node)| *node == state.head.place);
+    let own: Vec<_> = own.map(|(person, _)| person.id).collect();
+    if state.shard.set_founders(&own) { State::of(state.head, state.shard) } else { state }
 }
 
 /// All that a node without a quorum has, and its report.

@@ -136,6 +136,7 @@ fn cost(missing: &[String], songs_missing: usize) -> String {
          - Guests lose their names in the queue, the history and the recap.",
         missing.join(" and ")
     );
+    text += "\n  - The accounts that came with other machines are locked until those join again.";
     if songs_missing > 0 {
         let files = text::count(songs_missing, "song file");
         text += &format!("\n  - This machine lacks {files}. Those in no music folder are lost.");

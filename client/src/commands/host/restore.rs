@@ -14,7 +14,7 @@ use jam_world::system;
 use serde_json::json;
 
 use super::folder::{Folder, PASSWORD, SONGS, State, unusable};
-use super::{account, backups, banner, party, prompt, swap};
+use super::{account, backups, banner, founder, party, prompt, swap};
 use crate::cli::{BackupPlace, HostArgs, Options, hosts};
 use crate::commands::cluster::backup;
 use crate::error::Failure;
@@ -90,9 +90,11 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
         return Ok(());
     }
     let file = BufReader::new(File::open(&seed).map_err(failed)?);
-    let (shard, before) = (jam_backup::read_state(file, &seed)?.shard, folder.state());
+    let jam_backup::State { head, shard, .. } = jam_backup::read_state(file, &seed)?;
+    let before = folder.state();
     let host = find_host(typed, &before, &shard)?;
     let room = host.and_then(|host| find_room(&before, &shard, host));
+    founder::appoint(typed, folder, head, shard.clone(), host.map(|host| host.id)).await?;
     swap::unless_missing(std::fs::remove_file(folder.login())).map_err(failed)?;
     if let Some(host) = host.filter(|host| host.id.to_wire() != before.person) {
         // It is that of another account.

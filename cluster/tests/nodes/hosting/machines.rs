@@ -80,6 +80,7 @@ async fn the_printed_command_recovers_from_crashed_friends_who_then_join_again()
     assert_eq!([&second["room"], &second["servers"]], [&first["room"], &first["servers"]]);
     assert!(ann.playlists().contains("Road"));
     assert!(ann.path("data/old-1/node/raft").exists());
+    assert!(ann.notice("locked_accounts").await.contains("bob, cat"));
 
     let _of_the_old_cluster = cat.spawn(&mut cat.host(&["--output=none"]));
     cat.notice("no_quorum").await;
@@ -92,6 +93,7 @@ async fn the_printed_command_recovers_from_crashed_friends_who_then_join_again()
     let (_bob, third) = bob.silent(&[&token]).await;
     assert_eq!(third["room"], first["room"]);
     assert_eq!(bob.jam(&["whoami"])["name"], "bob");
+    assert_eq!(bob.jam(&["whoami"])["kind"], "operator");
 }
 
 #[tokio::test]
@@ -103,6 +105,7 @@ async fn a_host_keeps_the_account_in_a_party_that_a_friend_recovered() {
     host.crash();
     bob.notice("no_quorum").await;
     let _recovered = bob.silent(&["--recover", "--yes"]).await;
+    assert_eq!(bob.jam(&["whoami"])["kind"], "operator");
     let mut join = ann.host(&["--output=none", &invite(&bob)]);
     let (_joined, second) = ann.start(join.env_remove("JAM_DATA")).await;
     assert_eq!(second["room"], first["room"]);

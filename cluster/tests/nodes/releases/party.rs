@@ -52,7 +52,7 @@ async fn a_hosted_party_resumes_whole() {
 
 #[tokio::test]
 async fn the_backup_of_a_party_restores_whole() {
-    for party in parties() {
+    for mut party in parties() {
         party.jam("ann", "cluster restore backup.jam --data=restored");
         // This node has no music folder, so the songs can only come from the backup.
         let jamd = "jamd --id=1 --data=restored --listen=127.0.0.1:7701 --peers=1=127.0.0.1:7701";
@@ -62,7 +62,12 @@ async fn the_backup_of_a_party_restores_whole() {
             .await;
         for (user, folder) in [("ann", "host"), ("bob", "joined")] {
             let password = format!("--password-file={user}/.local/share/jam/{folder}/password");
-            party.jam(user, &format!("login {user} {password} --servers=127.0.0.1:7701"));
+            let login = format!("login {user} {password} --servers=127.0.0.1:7701");
+            // Earlier releases did not record that an account came with a machine.
+            if user == "bob" && party.facts.daily.is_some() {
+                party.reset_locked_account(&login, &password);
+            }
+            party.jam(user, &login);
         }
         party.wait_for_level().await;
         // A restore revokes app passwords, and forgets guests.
@@ -265,6 +270,20 @@ impl Party {
         for then in &daily.stream_urls {
             assert!(urls.contains(text(&then["url"])), "{then} is not in {urls}");
         }
+    }
+
+    /// Bob's machine is not in the restored cluster. After a reset he has an ordinary account, and is no DJ of the party.
+    fn reset_locked_account(&mut self, login: &str, password: &str) {
+        let refused = self.lan.run(MACHINE, &self.script("bob", &format!("jam --json {login}")));
+        assert!(refused.stdout.contains("wrong_password"), "{}", refused.stdout);
+        let reset = self.last("ann", "people reset bob");
+        self.jam("bob", &format!("passwd --reset '{}' {password}", text(&reset["link"])));
+        let answers = self.facts.answers.iter_mut().filter_map(|it| it.lines.as_array_mut());
+        for line in answers.flatten().filter(|it| it["name"] == "bob" && it["kind"] == "operator") {
+            line["kind"] = "account".into();
+        }
+        let members = self.facts.lists[0].rules["members"].as_array_mut().expect("members");
+        members.retain(|member| member["name"] != "bob");
     }
 
     fn assert_restored_accounts(&self) {

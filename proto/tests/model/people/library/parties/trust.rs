@@ -65,3 +65,76 @@ fn a_guests_recap_has_the_last_song_only_if_it_played_when_they_came() {
     catalog.arrive(TOM);
     assert_eq!([BOB, SAM, TOM].map(|who| catalog.recap_of(who)), [vec![1], vec![1], vec![]]);
 }
+
+impl Catalog {
+    /// An invite that a machine makes with its admin token.
+    fn invite_at(&mut self, node: u64, host: u8, number: u8, purpose: &Purpose) {
+        let hosting = Some(log::HostingNode { node, host: id(host) });
+        self.commit(log::PeopleChange { hosting, ..Actor::Admin.asks(invite(number, purpose)) });
+    }
+
+    /// Sam has joined with node 2, and Tom with node 3.
+    fn with_machines() -> Self {
+        let mut catalog = Self::before_the_party();
+        for (node, host, name, number) in [(2, SAM, "Sam", 20), (3, TOM, "Tom", 30)] {
+            catalog.invite_at(node, host, number, &Purpose::Operator);
+            catalog.0.grant(Actor::Anonymous, Change::Register(admit(host, host, name, number)));
+            catalog.invite_at(node, host, number + 1, &Purpose::Room(room(), Role::Dj));
+            catalog.0.grant(by(host), Change::Accept(id(number + 1)));
+        }
+        catalog
+    }
+}
+
+fn refounded(shard: &Shard, founder: Option<u8>) -> Shard {
+    let mut shard = shard.clone();
+    if let Some(founder) = founder {
+        shard.set_founders(&[person(founder)]);
+    }
+    Shard::from_wire(&shard.to_wire()).and_then(Shard::refounded).expect("a state")
+}
+
+fn operators(shard: &Shard) -> Vec<u8> {
+    let operators = shard.people().iter().filter(|it| it.kind == people::Kind::Operator);
+    operators.map(|it| it.id.0[0]).collect()
+}
+
+#[test]
+fn a_new_cluster_locks_the_accounts_of_all_machines_but_its_founders() {
+    let old = Catalog::with_machines().0.shard;
+    assert_eq!(operators(&refounded(&old, None)), [OPERATOR]);
+    assert_eq!(operators(&refounded(&old, Some(OPERATOR))), [OPERATOR]);
+    let sams = refounded(&old, Some(SAM));
+    assert_eq!(operators(&sams), [OPERATOR, SAM]);
+    assert_eq!(
+        [SAM, TOM].map(|it| sams.may_enter(Some(person(it)), &room()).is_ok()),
+        [true, false]
+    );
+    assert_eq!(operators(&refounded(&sams, None)), [OPERATOR, SAM]);
+    assert_eq!(operators(&refounded(&sams, Some(SAM))), [OPERATOR, SAM]);
+    assert_eq!(operators(&refounded(&sams, Some(OPERATOR))), [OPERATOR]);
+}
+
+#[test]
+fn a_new_cluster_keeps_one_operator() {
+    let mut catalog = Catalog::with_machines();
+    catalog.commit(Actor::Admin.asks(Change::Forget(id(OPERATOR))));
+    assert_eq!(operators(&refounded(&catalog.0.shard, None)), [SAM]);
+    assert_eq!(operators(&refounded(&catalog.0.shard, Some(TOM))), [TOM]);
+}
+
+#[test]
+fn a_machine_that_joins_the_new_cluster_regains_its_account() {
+    let mut shard = refounded(&Catalog::with_machines().0.shard, None);
+    let mut apply = |change| {
+        let op = Some(Op::People(Box::new(change)));
+        let level = FeatureLevel::HOUSEHOLD.0;
+        shard.apply(1, &log::LogEntry { op, level, ..Default::default() }).outcome
+    };
+    let login = Actor::Anonymous.asks(Change::LogIn(admit(TOM, TOM, "Tom", 0)));
+    assert_eq!(apply(login.clone()), Outcome::People(Err(Denial::WrongPassword)));
+    let hosting = Some(log::HostingNode { node: 2, host: id(TOM) });
+    apply(log::PeopleChange { hosting, ..Actor::Admin.asks(invite(40, &Purpose::Account)) });
+    assert_eq!(apply(login), Outcome::People(Ok(())));
+    assert_eq!(operators(&shard), [OPERATOR, TOM]);
+}

@@ -1,0 +1,40 @@
+//! Whoever recovers or restores a party keeps their rights. The accounts of the other machines are locked, and the host is told.
+
+use jam_backup::{SEED, State};
+use jam_proto::ids::PersonId;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::BackupHead;
+
+use super::folder::{Folder, unusable};
+use super::{banner, swap};
+use crate::cli::Options;
+use crate::error::Failure;
+use crate::print::text;
+
+/// Names the host in the state from which the node is about to found its cluster.
+pub(super) async fn appoint(
+    typed: &Options,
+    folder: &Folder,
+    head: BackupHead,
+    mut shard: Shard,
+    host: Option<PersonId>,
+) -> Result<(), Failure> {
+    let others = shard.people().machine_accounts().filter(|(person, _)| Some(person.id) != host);
+    let names: Vec<_> = others.map(|(person, _)| text::clean(&person.name.shown)).collect();
+    if shard.set_founders(host.as_slice()) {
+        let staged = swap::begin(folder)?;
+        jam_backup::seed_writer(&staged)?.finish(State::of(head, shard))?;
+        swap::rename(&staged.join(SEED), &folder.node().join(SEED))
+            .map_err(|error| unusable(&folder.path, error))?;
+        swap::finish(folder)?;
+    }
+    if !names.is_empty() {
+        let text = format!(
+            "These accounts were operators because of their machines, and are locked until those join again: {}. \
+             `jam people reset NAME` makes one an ordinary account instead.",
+            names.join(", ")
+        );
+        banner::notice(typed, "locked_accounts", &text).await;
+    }
+    Ok(())
+}
