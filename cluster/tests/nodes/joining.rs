@@ -144,6 +144,24 @@ async fn a_token_admits_one_empty_folder_to_its_own_cluster_for_a_short_time() {
     Machine::new().refuses(&["--join", &late], "has expired");
 }
 
+#[tokio::test]
+async fn a_token_ends_with_the_login_or_the_machine_that_made_it() {
+    let first = Machine::started(&["--found"]).await;
+    first.claim("").await;
+    let mut second = Machine::started(&["--join", &first.token().await]).await;
+    second.done("login ann --password-file password").await;
+    let of_ann = [first.done("cluster invite").await, second.done("cluster invite").await];
+    let of_machine = second.token().await;
+    first.admin("people reset ann").await;
+    for invite in of_ann {
+        let token = invite["token"].as_str().expect("a token");
+        Machine::new().refuses(&["--join", token], "has ended with");
+    }
+    second.kill();
+    first.admin("cluster remove 2").await;
+    Machine::new().refuses(&["--join", &of_machine], "has ended with");
+}
+
 fn pin(token: &str) -> &str {
     &token[token.len() - 96..][..64]
 }

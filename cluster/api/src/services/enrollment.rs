@@ -1,6 +1,7 @@
 //! Join tokens: an operator gets one from the founder, and a new node exchanges it there for an id and a certificate.
 
 pub mod issuer;
+mod maker;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +19,7 @@ use jam_proto::wire::v1::{AddRequest, InviteMachineReply, InviteMachineRequest};
 use tonic::{Request, Response, Status};
 
 use self::issuer::{Enrolled, Issuer, LIFETIME, Ledger};
+use self::maker::Maker;
 use super::cluster::ClusterService;
 use crate::config::JoinToken;
 use crate::config::node_file::FOUNDER;
@@ -58,14 +60,17 @@ impl Machines for EnrollmentService {
         if !(1..=TOKEN_SECS_MAX).contains(&asked.lifetime_secs) {
             return Err(invalid("a join token lasts from 1 second to 24 hours"));
         }
+        let maker = Maker::of(&request);
         let reply = match self.setup.clone() {
             Setup::Founder(issuer) => {
-                uncancelled(new_token(issuer, self.founder_address()?, asked.lifetime_secs)).await?
+                let address = self.founder_address()?;
+                uncancelled(new_token(issuer, address, asked.lifetime_secs, maker)).await?
             }
             Setup::Joined if !is_forwarded(&request) => {
                 let links = self.cluster.forwarder.links();
                 let mut founder = MachinesClient::new(links.to(&self.founder_address()?)?);
-                let reply = founder.invite(links.request(asked)).await.map_err(|status| {
+                let request = maker.pass_on(self.cluster.group.status().id, links.request(asked));
+                let reply = founder.invite(request).await.map_err(|status| {
                     ApiError::NodeSilent(format!(
                         "only the founder, node {FOUNDER}, can create a join token ({}); start it and try again",
                         status.message()
@@ -171,6 +176,10 @@ impl EnrollmentService {
             ));
         }
         self.cluster.forwarder.catch_up(CATCH_UP_TIMEOUT).await?;
+        if ledger.makers.get(&invite).is_some_and(|it| !group.read(|shard| it.has_control(shard))) {
+            let why = "the join token has ended with the login or the machine that made it; get a new one with `jam cluster invite`";
+            return Err(ApiError::Forbidden(why.to_owned()).into());
+        }
         if request.level < group.read(Shard::level).0 {
             return Err(invalid(
                 "this version of Jam is too old for the cluster; install the one that the other machines run",
@@ -201,6 +210,7 @@ async fn new_token(
     issuer: Arc<Issuer>,
     address: String,
     lifetime_secs: u32,
+    maker: Maker,
 ) -> Result<InviteMachineReply, Status> {
     let token = JoinToken {
         founder: peers::parse(&address)?,
@@ -209,9 +219,11 @@ async fn new_token(
     };
     let mut ledger = issuer.ledger.lock().await;
     let expires_unix = issuer.now_unix() + i64::from(lifetime_secs);
-    issuer
-        .record(&mut ledger, |it| it.invites.extend([(hash(&token.secret), expires_unix)]))
-        .await?;
+    let add = |ledger: &mut Ledger| {
+        ledger.invites.insert(hash(&token.secret), expires_unix);
+        ledger.makers.insert(hash(&token.secret), maker);
+    };
+    issuer.record(&mut ledger, add).await?;
     Ok(InviteMachineReply {
         token: token.reveal(),
         expires_unix,

@@ -14,6 +14,7 @@ use rustls::ServerConfig;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 
+use super::maker::Maker;
 use crate::config::managed::cluster_name;
 use crate::config::node_file::{CA, CA_KEY, FOUNDER, load, save, save_json};
 
@@ -43,6 +44,9 @@ pub struct Issuer {
 pub(super) struct Ledger {
     /// When each unused token expires, in seconds since 1970.
     pub invites: BTreeMap<String, i64>,
+    /// Who asked for each unused token. Those of earlier releases have no entry.
+    #[serde(default)]
+    pub makers: BTreeMap<String, Maker>,
     /// By credential.
     pub nodes: BTreeMap<String, Enrolled>,
 }
@@ -125,6 +129,7 @@ impl Issuer {
             next.invites.retain(|_, expires_unix| *expires_unix > self.now_unix());
         }
         change(&mut next);
+        next.makers.retain(|token, _| next.invites.contains_key(token));
         let saved =
             self.world.try_blocking(move || save_json(disk.as_ref(), &path, &next).map(|()| next));
         *ledger = saved.await.map_err(|error| ApiError::Unavailable(error.to_string()))?;
