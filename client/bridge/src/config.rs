@@ -15,6 +15,10 @@ use crate::error::Error;
 pub struct Config {
     /// What devices show as the source, such as the room's name.
     pub name: String,
+    /// Identifies the room, as its code does. Each room has its own secret, so a stream's URL opens no other. Empty by default.
+    pub room: String,
+    /// Whether the room must not take over the secret from a state file that had one for all rooms, and that others may know.
+    pub is_private: bool,
     /// Holds the ports, the secret and the devices' settings. The bridge creates it and its folder, keeps it private, and locks
     /// it against a second bridge.
     pub state_file: PathBuf,
@@ -58,6 +62,8 @@ impl Config {
     pub fn new(name: impl Into<String>, state_file: impl Into<PathBuf>) -> Self {
         Self {
             name: name.into(),
+            room: String::new(),
+            is_private: false,
             state_file: state_file.into(),
             buffer: Duration::from_millis(500),
             bind: Ipv4Addr::UNSPECIFIED.into(),

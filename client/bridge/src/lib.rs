@@ -88,7 +88,7 @@ impl Bridge {
         stream::urls(&self.context)
     }
 
-    /// Replaces the stream's secret and disconnects its players. Renderers that are playing get the new URL.
+    /// Replaces the secret of this room's stream and disconnects its players. Renderers that are playing get the new URL.
     ///
     /// # Errors
     /// If the new secret can't be saved. The old one stays valid then.

@@ -47,7 +47,10 @@ impl Context {
         let world = World::real();
         let registry = Registry::open(&config, world.disk.clone())?;
         let clock = Clock::resume(world.clock.clone(), registry.table().saved.clock_offset_ns);
-        registry.save(|saved| saved.clock_offset_ns = clock.offset_ns)?;
+        registry.save(|saved| {
+            saved.clock_offset_ns = clock.offset_ns;
+            saved.enter(&config.room, config.is_private);
+        })?;
         let ffmpeg = (config.stream || config.upnp).then(|| config.ffmpeg.clone());
         Ok(Self {
             audio: Arc::new(Audio::new(ffmpeg)),

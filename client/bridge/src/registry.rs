@@ -22,7 +22,7 @@ pub(crate) struct Registry {
 
 impl Registry {
     pub fn open(config: &Config, disk: Arc<dyn Disk>) -> Result<Self, Error> {
-        let (file, saved) = StateFile::open(disk, &config.state_file)?;
+        let (file, saved) = StateFile::open(disk, &config.state_file, &config.room)?;
         let table = Table::new(config, saved);
         let status = watch::Sender::new(table.status());
         Ok(Self { table: watch::Sender::new(table), status, file: Mutex::new(Some(file)) })

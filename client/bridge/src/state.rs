@@ -12,6 +12,8 @@ use crate::device::Kind;
 use crate::error::Error;
 
 pub(crate) const DEVICES_MAX: usize = 128;
+/// Keeps the file far below its limit. A room whose secret is dropped gets a new one.
+const OTHER_ROOMS_MAX: usize = 1000;
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -19,6 +21,12 @@ pub(crate) struct Saved {
     /// Tells this bridge from others, in mDNS and in the URL that a renderer plays. Not secret.
     pub instance: u32,
     pub secret: String,
+    /// The room that `secret` opens. Empty in the file of a release that had one secret for all rooms.
+    #[serde(default)]
+    pub room: String,
+    /// The secrets of the rooms that the bridge played earlier.
+    #[serde(default)]
+    pub other_rooms: BTreeMap<String, String>,
     pub clock_offset_ns: i64,
     pub snapcast_port: Option<u16>,
     pub stream_port: Option<u16>,
@@ -50,11 +58,24 @@ impl Saved {
         // serde's own message may quote the secret.
         let saved: Self = serde_json::from_slice(bytes)
             .map_err(|error| io::Error::other(format!("line {} is invalid", error.line())))?;
-        let valid = saved.secret.len() == 32
-            && saved.secret.bytes().all(|byte| byte.is_ascii_hexdigit())
+        let is_secret = |it: &String| it.len() == 32 && it.bytes().all(|it| it.is_ascii_hexdigit());
+        let valid = is_secret(&saved.secret)
+            && saved.other_rooms.values().all(is_secret)
             && saved.devices.len() <= DEVICES_MAX
             && saved.devices.values().all(|device| device.volume <= Some(100));
         valid.then_some(saved).ok_or_else(|| io::Error::other("a value is out of range"))
+    }
+
+    /// Makes a room's secret the valid one. A secret that belongs to no room goes to the first one that is not private.
+    pub fn enter(&mut self, room: &str, is_private: bool) {
+        let left = std::mem::replace(&mut self.room, room.to_owned());
+        self.other_rooms.insert(left, std::mem::take(&mut self.secret));
+        let own = self.other_rooms.remove(room);
+        let inherited = if is_private { None } else { self.other_rooms.remove("") };
+        self.secret = inherited.or(own).unwrap_or_else(new_secret);
+        if self.other_rooms.len() > OTHER_ROOMS_MAX {
+            self.other_rooms.pop_last();
+        }
     }
 
     /// The secret in one renderer's URL. Renderers tell their URL to anybody, so it must not reveal the main secret.
@@ -79,7 +100,7 @@ pub(crate) struct StateFile {
 }
 
 impl StateFile {
-    pub fn open(disk: Arc<dyn Disk>, path: &Path) -> Result<(Self, Saved), Error> {
+    pub fn open(disk: Arc<dyn Disk>, path: &Path, room: &str) -> Result<(Self, Saved), Error> {
         let failed = |error| Error::State(path.into(), error);
         let path = std::path::absolute(path).map_err(failed)?;
         path.parent().map_or(Ok(()), jam_world::system::create_private_folder).map_err(failed)?;
@@ -90,6 +111,8 @@ impl StateFile {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Saved {
                 instance: rand::random(),
                 secret: new_secret(),
+                room: room.to_owned(),
+                other_rooms: BTreeMap::new(),
                 clock_offset_ns: i64::MIN,
                 snapcast_port: None,
                 stream_port: None,

@@ -65,7 +65,9 @@ pub(super) async fn serve(
     let (user, state_file) = (options.author()?, state_file(options, flags)?);
     // No port opens for somebody who may not hear the room.
     let room = View::of(&mut target).await?.room;
-    let config = flags.config(room.name(), state_file.clone())?;
+    let mut config = flags.config(room.name(), state_file.clone())?;
+    config.room = room.code().to_string();
+    config.is_private = flags.only_me;
     let ahead_ns = i64::try_from(config.buffer.as_nanos()).unwrap_or(i64::MAX);
     let (bridge, input) = Bridge::start(config).map_err(|error| match error {
         jam_bridge::Error::Invalid(why) => Failure::Usage(why),

@@ -164,6 +164,24 @@ async fn a_revoked_secret_ends_its_streams_and_stays_revoked() {
 }
 
 #[tokio::test]
+async fn a_url_opens_one_room_and_an_earlier_one_stays_with_the_first_that_is_not_private() {
+    let mut rig = Rig::new(|config| config.stream = true);
+    let mut urls = vec![url(&rig, Format::Wav)];
+    // Each room, with the position of its URL.
+    for (room, is_private, own) in
+        [("den", true, 1), ("party", false, 0), ("attic", false, 2), ("den", false, 1)]
+    {
+        rig.bridge.shutdown().await;
+        let config = Config { room: room.into(), is_private, ..rig.bridge.context.config.clone() };
+        rig = Rig::start(config, rig.folder);
+        urls.extend((own == urls.len()).then(|| url(&rig, Format::Wav)));
+        for (index, url) in urls.iter().enumerate() {
+            assert_eq!(status(url, "").await, if index == own { 200 } else { 404 }, "{room}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_stalled_player_is_dropped_without_disturbing_another() {
     let mut rig = Rig::new(|config| config.stream = true);
     let (_, mut stalled) = request("GET", &url(&rig, Format::Wav), "").await;
