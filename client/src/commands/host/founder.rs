@@ -20,7 +20,8 @@ pub(super) async fn appoint(
     host: Option<PersonId>,
 ) -> Result<(), Failure> {
     let others = shard.people().machine_accounts().filter(|(person, _)| Some(person.id) != host);
-    let names: Vec<_> = others.map(|(person, _)| text::clean(&person.name.shown)).collect();
+    let mut names: Vec<_> = others.map(|(person, _)| text::clean(&person.name.shown)).collect();
+    names.sort();
     if shard.set_founders(host.as_slice()) {
         let staged = swap::begin(folder)?;
         jam_backup::seed_writer(&staged)?.finish(State::of(head, shard))?;
