@@ -40,6 +40,6 @@ impl Maker {
     /// Whether the login is still an operator's, and the node still a member.
     pub fn has_control(self, shard: &Shard) -> bool {
         let is_operator = |device| shard.people().is_operator(Actor::Device(DeviceId(device)));
-        self.device.is_none_or(is_operator) && !self.node.is_some_and(|id| shard.is_superseded(id))
+        self.device.is_none_or(is_operator) && self.node.is_none_or(|id| !shard.is_superseded(id))
     }
 }
