@@ -66,7 +66,8 @@ fn run(seed: u64, steps: &[u64]) -> Result<(), Vec<String>> {
         let level = match seed % 4 {
             0 | 2 => FeatureLevel::LISTS,
             1 => FeatureLevel::HOUSEHOLD,
-            _ => FeatureLevel::RESUME,
+            _ if seed % 8 == 3 => FeatureLevel::RESUME,
+            _ => FeatureLevel::TRUST,
         };
         let jam = Jam::at_level(level, LIBRARIES[random.below(LIBRARIES.len())]);
         let (start, diligence) = (random.start(&jam.albums), random.below(4));
