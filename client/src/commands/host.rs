@@ -6,6 +6,7 @@
 mod account;
 mod backups;
 mod banner;
+mod defaults;
 mod folder;
 mod founder;
 mod music;
@@ -79,6 +80,7 @@ async fn prepare(typed: &Options, args: &mut HostArgs) -> Result<Folder, Failure
         rejoin::run(typed, args, &folder).await?;
     }
     rejoin::inherit_account(&folder, args)?;
+    rejoin::mention_own_parties(typed, &folder, args).await;
     rejoin::note_membership(&folder, None)?;
     folder.remove(hosts::WAITING)?;
     Ok(folder)

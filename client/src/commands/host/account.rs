@@ -81,8 +81,9 @@ pub(super) async fn log_in(
     });
     let (people, state) = (people.await?.people, folder.state());
     let exists = |id: &[u8]| people.iter().any(|person| person.id == id);
-    if may_replace && !exists(&state.person) && exists(&state.former_person) {
-        folder.update(|it| it.person = state.former_person)?;
+    let former = state.former_persons().find(|id| exists(id));
+    if let Some(former) = former.filter(|_| may_replace && !exists(&state.person)) {
+        folder.update(|it| it.person = former)?;
     }
     let own = folder.state().person;
     let reply = match exists(&own) {

@@ -14,6 +14,7 @@ use jam_world::{World, replace_secret, system};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::defaults::{self, Intent};
 use crate::cli::{HostArgs, Options, home_folder, hosts};
 use crate::error::Failure;
 
@@ -52,6 +53,8 @@ pub(super) struct State {
     /// Their id in this machine's own party, which a friend may have recovered.
     #[serde(with = "hex")]
     pub former_person: Vec<u8>,
+    /// Their ids, in hex, in the parties that this machine has recovered. Another machine may have recovered those too.
+    pub recovered_persons: Vec<String>,
     /// The device of the latest login, and whose it was. Its downloads outlast a restore or a recovery, which end the login.
     #[serde(with = "hex")]
     pub device: Vec<u8>,
@@ -112,6 +115,12 @@ pub(super) struct Server {
 }
 
 impl State {
+    /// The host's ids in this machine's own parties.
+    pub fn former_persons(&self) -> impl Iterator<Item = Vec<u8>> {
+        let recovered = self.recovered_persons.iter().filter_map(|id| hex::decode(id).ok());
+        recovered.chain([self.former_person.clone()])
+    }
+
     /// Draws the code and the link of a new room.
     pub fn reset_room(&mut self) {
         self.room = RoomCode::from_random(rand::random()).to_string();
@@ -135,15 +144,11 @@ pub(super) fn path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failur
 fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
     let home = || home_folder("XDG_DATA_HOME", ".local/share", "--data");
     let base = options.state_dir.clone().map_or_else(home, Ok)?;
-    let (own, joined) = (base.join("host"), base.join("joined"));
-    let state = read_state(&joined).ok().flatten();
-    let state = state.filter(|it| it.is_joined || !it.person.is_empty());
-    if args.rejoin && args.join.is_none() && state.is_none() {
-        let why = "this machine has not joined a party; run `jam host --join TOKEN`, or give the --data that it joined with";
-        return Err(Failure::refused(ErrorCode::Local, why));
+    if args.join.is_some() {
+        return defaults::choose(&base, Intent::Join);
     }
-    if args.join.is_some() || args.rejoin {
-        return Ok(joined);
+    if args.rejoin {
+        return defaults::choose(&base, Intent::Rejoin);
     }
     if args.recover
         && let [login] = &hosts::logins(&options.state_dir()?)[..]
@@ -151,10 +156,13 @@ fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> 
     {
         return Ok(running.to_owned());
     }
-    // After a recovery, the party in `joined` is this machine's own.
     let names_music = !args.folders.is_empty() || args.subsonic.is_some();
-    let resumes = state.is_some_and(|it| !it.is_joined || !names_music || args.recover);
-    Ok(if resumes && args.restore.is_none() && !own.exists() { joined } else { own })
+    let intent = match &args.restore {
+        Some(_) => Intent::Restore,
+        None if names_music && !args.recover => Intent::Host,
+        None => Intent::Resume,
+    };
+    defaults::choose(&base, intent)
 }
 
 impl Folder {
@@ -220,6 +228,11 @@ impl Folder {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(unusable(&self.path, error)),
             _ => Ok(()),
         }
+    }
+
+    /// Where the default data folders are, if this is one of them.
+    pub fn base(&self) -> &Path {
+        self.path.parent().unwrap_or(&self.path)
     }
 
     pub fn login(&self) -> PathBuf {

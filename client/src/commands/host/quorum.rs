@@ -10,7 +10,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::folder::Folder;
-use super::{banner, node, rejoin};
+use super::{banner, defaults, node, rejoin};
 use crate::cli::{HostArgs, Options, hosts};
 use crate::commands::people::invites;
 use crate::error::Failure;
@@ -182,8 +182,7 @@ async fn report(admin: &Options, before: Option<&Condition>, now: &Condition, co
 /// It must find this data folder from any terminal, whether or not this process still runs.
 fn recover_command(options: &Options, args: &HostArgs, folder: &Folder) -> Vec<String> {
     let mut words = ["jam", "host", "--recover"].map(str::to_owned).to_vec();
-    let has_both = ["host", "joined"].iter().all(|it| folder.path.with_file_name(it).exists());
-    if args.data.is_some() || has_both {
+    if args.data.is_some() || defaults::has_several(folder.base()) {
         words.extend(["--data".to_owned(), folder.path.display().to_string()]);
     }
     if let Some(Ok(state_dir)) = options.state_dir.as_ref().map(std::path::absolute) {

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use super::folder::{Folder, NODE, State, read_state};
 use super::node::Node;
 use super::sources::Sources;
-use super::{banner, swap};
+use super::{banner, defaults, swap};
 use crate::cli::{HostArgs, Options};
 use crate::error::Failure;
 use crate::print::text;
@@ -34,20 +34,39 @@ pub(super) fn is_other_cluster(folder: &Folder, args: &HostArgs) -> bool {
 
 /// A host whose party a friend has recovered keeps their account when they join it. No other cluster has that account's id.
 pub(super) fn inherit_account(folder: &Folder, args: &HostArgs) -> Result<(), Failure> {
-    let own = folder.path.with_file_name("host");
-    if let (Some(token), None) = (&args.join, &args.data)
-        && enrollment(&own.join(NODE)).is_some_and(|it| !token.contains(&it.ca_fingerprint))
-        && let Ok(Some(own)) = read_state(&own)
-    {
-        folder.update(|state| state.former_person = own.person)?;
+    let (Some(token), None) = (&args.join, &args.data) else { return Ok(()) };
+    let person_in = |own: &Path| {
+        enrollment(&own.join(NODE)).filter(|it| !token.contains(&it.ca_fingerprint))?;
+        read_state(own).ok().flatten().map(|state| state.person)
+    };
+    let recovered = defaults::recovered(folder.base()).filter_map(|own| person_in(&own));
+    folder.update(|state| {
+        state.recovered_persons = recovered.map(hex::encode).collect();
+        if let Some(person) = person_in(&folder.base().join(defaults::FOUNDED)) {
+            state.former_person = person;
+        }
+    })
+}
+
+/// From the first join on, `--rejoin` no longer leads to a party that this machine has recovered.
+pub(super) async fn mention_own_parties(typed: &Options, folder: &Folder, args: &HostArgs) {
+    if args.join.is_none() || args.data.is_some() || folder.state().is_joined {
+        return;
     }
-    Ok(())
+    for own in defaults::recovered(folder.base()) {
+        let path = text::path(&own);
+        let text = format!(
+            "Your own party stays as it is. `jam host --data {}` starts it again.",
+            shlex::try_quote(&path).unwrap_or_default()
+        );
+        banner::event(typed, "own_party", &text, json!({"data": path})).await;
+    }
 }
 
 /// Whether the host has the same account in a party that this machine joined, which was therefore made from this one.
 pub(super) fn has_joined_successor(folder: &Folder) -> bool {
     let own = folder.state();
-    let joined = read_state(&folder.path.with_file_name("joined")).ok().flatten();
+    let joined = defaults::visited(folder.base()).and_then(|it| read_state(&it).ok().flatten());
     !own.is_joined
         && !own.person.is_empty()
         && joined.is_some_and(|it| it.is_joined && it.person == own.person)

@@ -13,7 +13,7 @@ use super::folder::{Folder, NODE, PASSWORD, STATE, SUBSONIC_PASSWORD, State, unu
 use super::node;
 use crate::error::Failure;
 
-const NEXT: &str = "next";
+pub(super) const NEXT: &str = "next";
 
 /// Opens a data folder that no node uses any more, and finishes an interrupted swap.
 pub(super) async fn open(path: &Path) -> Result<Folder, Failure> {

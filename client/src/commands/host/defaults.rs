@@ -1,0 +1,151 @@
+//! The data folder of a `jam host` without `--data`.
+//!
+//! A party that is founded or restored here is in `host`, and one that this machine joins is in `joined`. A recovery makes that one
+//! the machine's own. It then stays where it is, and the next join takes `joined-2`. No folder is moved, so a crash leaves nothing
+//! half done, and a `--data` that was printed earlier keeps its meaning.
+
+use std::path::{Path, PathBuf};
+
+use jam_backup::SEED;
+use jam_proto::error_code::ErrorCode;
+
+use super::folder::{NODE, STATE, State, read_state};
+use super::swap::NEXT;
+use crate::error::Failure;
+
+pub(super) const FOUNDED: &str = "host";
+/// Each one beyond the first takes a recovery of somebody else's party.
+const JOINED_MAX: u32 = 100;
+
+/// What the command line asks for.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Intent {
+    Join,
+    Rejoin,
+    Restore,
+    /// A party of one's own, which may be a new one.
+    Host,
+    /// A party of one's own, or else the one that this machine has joined.
+    Resume,
+}
+
+pub(super) fn choose(base: &Path, intent: Intent) -> Result<PathBuf, Failure> {
+    let founded = base.join(FOUNDED);
+    // A start that failed early leaves a folder without a party.
+    let has_founded = founded.join(NODE).exists() || is_own(&founded);
+    let refused = |why: &str| Failure::refused(ErrorCode::Local, why);
+    match intent {
+        Intent::Join => {
+            let folder = visited(base).or_else(|| for_joining(base).find(|it| !is_own(it)));
+            folder.ok_or_else(|| refused("every default data folder has a party; give --data"))
+        }
+        Intent::Rejoin => visited(base).or_else(|| recovered(base).last()).ok_or_else(|| {
+            refused("this machine has not joined a party; run `jam host --join TOKEN`, or give the --data that it joined with")
+        }),
+        Intent::Restore => Ok(founded),
+        Intent::Host | Intent::Resume if has_founded => Ok(founded),
+        Intent::Host => Ok(recovered(base).next().unwrap_or(founded)),
+        Intent::Resume => Ok(recovered(base).next().or_else(|| visited(base)).unwrap_or(founded)),
+    }
+}
+
+/// The folder in which this machine is a member of another machine's party.
+pub(super) fn visited(base: &Path) -> Option<PathBuf> {
+    for_joining(base).find(|it| state(it).is_some_and(|state| state.is_joined) && !is_own(it))
+}
+
+/// The folders that were joined once, and now hold a party of this machine's own.
+pub(super) fn recovered(base: &Path) -> impl Iterator<Item = PathBuf> {
+    for_joining(base).filter(|it| is_own(it))
+}
+
+/// Whether a command needs `--data` to be sure of its party.
+pub(super) fn has_several(base: &Path) -> bool {
+    for_joining(base).chain([base.join(FOUNDED)]).filter(|it| it.exists()).count() > 1
+}
+
+fn for_joining(base: &Path) -> impl Iterator<Item = PathBuf> {
+    (1..=JOINED_MAX).map(move |number| match number {
+        1 => base.join("joined"),
+        _ => base.join(format!("joined-{number}")),
+    })
+}
+
+/// Also true if a recovery or a restore was interrupted after its commit, while the state still says that the node has joined.
+fn is_own(folder: &Path) -> bool {
+    let next = folder.join(NEXT);
+    folder.join(SEED).exists()
+        || folder.join(NODE).join(SEED).exists()
+        || next.join(STATE).exists() && next.join(NODE).join(SEED).exists()
+        || state(folder).is_some_and(|it| !it.is_joined && !it.person.is_empty())
+}
+
+/// A damaged state is reported when its folder is opened.
+fn state(folder: &Path) -> Option<State> {
+    read_state(folder).ok().flatten()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    const OWN: &str = r#"{"person":"01"}"#;
+    const JOINED: &str = r#"{"person":"01","is_joined":true}"#;
+
+    /// The folders for a join, a rejoin, a start that names music, and a plain start.
+    fn chosen(files: &[(&str, &str)]) -> [String; 4] {
+        let base = tempfile::tempdir().expect("a folder");
+        for (name, text) in files {
+            let file = base.path().join(name);
+            fs::create_dir_all(file.parent().expect("a parent")).expect("a folder");
+            fs::write(file, text).expect("a file");
+        }
+        [Intent::Join, Intent::Rejoin, Intent::Host, Intent::Resume].map(|intent| {
+            let path = choose(base.path(), intent).unwrap_or_default();
+            path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+        })
+    }
+
+    #[test]
+    fn a_founded_and_a_joined_party_have_their_own_folders() {
+        let joined = ("joined/host.json", JOINED);
+        assert_eq!(chosen(&[]), ["joined", "", "host", "host"]);
+        assert_eq!(chosen(&[joined]), ["joined", "joined", "host", "joined"]);
+        let both = chosen(&[joined, ("host/host.json", OWN)]);
+        assert_eq!(both, ["joined", "joined", "host", "host"]);
+    }
+
+    #[test]
+    fn a_join_never_takes_the_folder_of_a_recovered_party() {
+        let own = ("joined/host.json", OWN);
+        let visit = ("joined-2/host.json", JOINED);
+        assert_eq!(chosen(&[own]), ["joined-2", "joined", "joined", "joined"]);
+        assert_eq!(chosen(&[own, visit]), ["joined-2", "joined-2", "joined", "joined"]);
+        let all = chosen(&[own, visit, ("host/host.json", OWN)]);
+        assert_eq!(all, ["joined-2", "joined-2", "host", "host"]);
+        let twice = chosen(&[own, ("joined-2/host.json", OWN)]);
+        assert_eq!(twice, ["joined-3", "joined-2", "joined", "joined"]);
+        assert_eq!(chosen(&[visit]), ["joined-2", "joined-2", "host", "joined-2"]);
+    }
+
+    #[test]
+    fn an_interrupted_recovery_counts_from_its_commit() {
+        let before = ("joined/host.json", JOINED);
+        let staged = ("joined/next/node/restore.jam", "");
+        let commit = ("joined/next/host.json", JOINED);
+        let in_place = ("joined/node/restore.jam", "");
+        assert_eq!(chosen(&[before, staged]), ["joined", "joined", "host", "joined"]);
+        let expected = ["joined-2", "joined", "joined", "joined"];
+        assert_eq!(chosen(&[before, staged, commit]), expected);
+        assert_eq!(chosen(&[before, in_place, commit]), expected);
+        assert_eq!(chosen(&[before, in_place]), expected);
+    }
+
+    #[test]
+    fn a_failed_start_hides_no_party() {
+        let folders = chosen(&[("joined/host.json", OWN), ("host/host.json", "{}")]);
+        assert_eq!(folders, ["joined-2", "joined", "joined", "joined"]);
+    }
+}
