@@ -25,6 +25,11 @@ test('adding a folder repeats the others, each once', () => {
   });
 });
 
+test('a host adds a folder without naming the others', () => {
+  const installation = { folders: ['/a'], host: { data: '/data' }, system: 'linux' };
+  assert.equal(withFolder(installation, '/b c').command, "jam host --data /data --add '/b c'");
+});
+
 test('the last backup of each kind is the newest that any node knows', () => {
   const disks = [null, { last_backup_unix: 5, last_download_unix: 9 }, { last_backup_unix: 7 }];
   const found = lastBackups(disks.map((disk) => ({ disk }))).map(({ unix, title }) => `${unix} ${title}`);

@@ -36,12 +36,12 @@ export function quote(word, system = '') {
   return `'${system === 'windows' ? word.replace(/['‘-‛]/g, '$&$&') : word.replaceAll("'", "'\\''")}'`;
 }
 
-/** Each way replaces the node's folders, so it repeats those that it has. @param {Installation} installation @param {string} path */
+/** jamd's settings replace its folders, so they repeat those that it has. @param {Installation} installation @param {string} path */
 export function withFolder({ folders, host, system }, path) {
   const all = [...new Set([...folders, path])];
   const words = all.map((folder) => quote(folder, system));
   return {
-    command: host && `jam host --data ${quote(host.data, system)} ${words.join(' ')}`,
+    command: host && `jam host --data ${quote(host.data, system)} --add ${quote(path, system)}`,
     setting: `music = [${all.map((folder) => JSON.stringify(folder)).join(', ')}]`,
     flags: words.map((word) => `--music ${word}`).join(' '),
   };

@@ -27,7 +27,7 @@ pub(crate) enum AnyVerb {
     Core(Verb),
     /// Host a party: play a music folder, and show a QR code for guests
     #[command(
-        after_help = "Examples:\n  jam host ~/Music\n  jam host --join TOKEN     on a second or third machine\n  jam host --recover        when the other machines are gone\n  jam host --restore FILE ~/Music\n\nCtrl-C stops the party, and the same command resumes it."
+        after_help = "Examples:\n  jam host ~/Music\n  jam host --add /mnt/usb   keeps the folders of the last run\n  jam host --join TOKEN     on a second or third machine\n  jam host --recover        when the other machines are gone\n  jam host --restore FILE ~/Music\n\nCtrl-C stops the party, and the same command resumes it."
     )]
     Host(HostArgs),
     /// Play a room on Snapcast and UPnP speakers, or as a radio stream

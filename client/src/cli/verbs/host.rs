@@ -19,6 +19,9 @@ pub(crate) struct HostArgs {
     /// Folders with music, which Jam only reads; NAME=DIR names one [default: those of the last run]
     #[arg(value_name = "DIR")]
     pub folders: Vec<PathBuf>,
+    /// Keep the folders and the server of the last run, and add those that are named
+    #[arg(long)]
+    pub add: bool,
     /// Play the songs and playlists of a Subsonic server, such as Navidrome; asks for the password
     #[arg(long, value_name = "URL", hide_env_values = true)]
     pub subsonic: Option<String>,
@@ -97,6 +100,14 @@ impl HostArgs {
         args.restore.take_if(|_| !is_typed("restore"));
         if (args.recover || args.restore.is_some()) && !is_typed("join") {
             args.join = None;
+        }
+        // A server that is set for every start is meant for this machine's own party.
+        let is_server_named = match matches.value_source("subsonic") {
+            Some(ValueSource::EnvVariable) => !is_typed("join") && !is_typed("rejoin"),
+            _ => is_typed("subsonic"),
+        };
+        if (args.join.is_some() || args.rejoin) && !is_server_named {
+            args.subsonic = None;
         }
         args.has_listen = matches.value_source("listen") != Some(ValueSource::DefaultValue);
         Ok(args)

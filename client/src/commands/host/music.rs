@@ -165,7 +165,7 @@ fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {
         text += &format!(" Skipped {files}; `jam library status` says why.");
     }
     for source in status.sources.iter().filter(|source| !source.problem.is_empty()) {
-        let dropped = "not played or offered to guests until you name its folder again. Playlists keep its songs.";
+        let dropped = "not played or offered to guests until you name its folder again. Playlists keep its songs. `--add DIR` names a folder and keeps the others.";
         let problem = if source.dropped { dropped } else { &source.problem };
         text += &format!("\n{}: {}", text::clean(&source.name), text::clean(problem));
     }

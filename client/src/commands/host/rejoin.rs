@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::folder::{Folder, NODE, State, read_state};
+use super::folder::{Folder, NODE, SUBSONIC_PASSWORD, State, read_state};
 use super::node::Node;
 use super::sources::Sources;
 use super::{banner, defaults, swap};
@@ -28,8 +28,14 @@ struct Enrollment {
 
 /// A party of one's own that `--data` names is never set aside: the node refuses that token.
 pub(super) fn is_other_cluster(folder: &Folder, args: &HostArgs) -> bool {
-    let (Some(token), Some(saved)) = (&args.join, enrollment(&folder.node())) else { return false };
-    !token.contains(&saved.ca_fingerprint) && (folder.state().is_joined || args.data.is_none())
+    let Some(token) = &args.join else { return false };
+    let is_joined = folder.state().is_joined;
+    match node_file(&folder.node()) {
+        Some(saved) if token.contains(&saved.ca_fingerprint) => false,
+        Some(saved) if saved.id.is_some() => is_joined || args.data.is_none(),
+        // The node's data is gone, so nothing says which cluster the remembered folders were for.
+        _ => is_joined,
+    }
 }
 
 /// A host whose party a friend has recovered keeps their account when they join it. No other cluster has that account's id.
@@ -101,9 +107,11 @@ pub(super) fn explain_removal(failure: Failure) -> Failure {
 }
 
 /// Enrolls a new node beside the old data, so that a token which is refused changes nothing.
+///
+/// The folders and the server of the last run stay with the old data, since their restrictions are in that cluster's log.
 pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Result<(), Failure> {
     let new = swap::begin(folder)?;
-    let mut node = Node::start(typed, folder, &new, args, &Sources::default())?;
+    let mut node = Node::start(typed, folder, &new, args, &Sources::none())?;
     let enrolled = async {
         while enrollment(&new).is_none() {
             sleep(POLL_INTERVAL).await;
@@ -113,16 +121,31 @@ pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Re
         () = enrolled => node.stop().await,
         failure = node.exited() => return swap::finish(folder).and(Err(failure)),
     }
-    let mut state = State { is_joined: true, copied_sources: Vec::new(), ..folder.state() };
+    let before = folder.state();
+    let had_sources = !before.music.is_empty() || before.subsonic.is_some();
+    let mut state = State {
+        is_joined: true,
+        music: Vec::new(),
+        subsonic: None,
+        copied_sources: Vec::new(),
+        ..before
+    };
     state.reset_room();
     let kept = swap::commit(folder, &state)?;
-    let text = format!("Joining as a new machine.{}", swap::describe(kept.as_deref()));
+    folder.remove(SUBSONIC_PASSWORD)?;
+    let mut text = format!("Joining as a new machine.{}", swap::describe(kept.as_deref()));
+    if had_sources {
+        text += " This party gets only the music that you name for it. To share a folder, quit and repeat the command with `--add DIR`.";
+    }
     banner::event(typed, "rejoining", &text, json!({"kept": kept.as_deref().map(text::path)}))
         .await;
     Ok(())
 }
 
+fn node_file(node: &Path) -> Option<Enrollment> {
+    serde_json::from_slice(&std::fs::read(node.join("cluster/node.json")).ok()?).ok()
+}
+
 fn enrollment(node: &Path) -> Option<Enrollment> {
-    let bytes = std::fs::read(node.join("cluster/node.json")).ok()?;
-    serde_json::from_slice::<Enrollment>(&bytes).ok().filter(|it| it.id.is_some())
+    node_file(node).filter(|it| it.id.is_some())
 }

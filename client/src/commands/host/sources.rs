@@ -1,4 +1,5 @@
-//! The folders and the server on the command line. They replace those of the last run once the node has accepted them.
+//! The folders and the server on the command line. Once the node has accepted them, they replace those of the last run,
+//! or extend them with `--add`.
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
@@ -17,11 +18,13 @@ use crate::print::text;
 /// Of a generated name. With a number, it stays within the node's limit of 64.
 const NAME_BYTES_MAX: usize = 56;
 
-/// Empty: those of the last run.
+/// By default, those of the last run.
 #[derive(Default)]
 pub(super) struct Sources {
     music: Vec<MusicFolder>,
     server: Option<(Server, String)>,
+    /// Nothing of the last run is kept.
+    replaces: bool,
 }
 
 /// `[NAME=]DIR`, as `jamd --music` takes it.
@@ -42,18 +45,27 @@ impl Sources {
             let path = jam_cli::expanded(folder.path).map_err(Failure::Usage)?;
             Ok(MusicFolder { name: folder.name, path: validate(&path)? })
         });
-        Ok(Self { music: music.collect::<Result<_, Failure>>()?, server: subsonic::ask(args)? })
+        let music = music.collect::<Result<Vec<_>, Failure>>()?;
+        let server = subsonic::ask(args)?;
+        let replaces = !args.add && (!music.is_empty() || server.is_some());
+        Ok(Self { music, server, replaces })
+    }
+
+    /// No source at all, whatever the last run had.
+    pub fn none() -> Self {
+        Self { replaces: true, ..Self::default() }
     }
 
     /// The node's flags for them.
     pub fn flags(&self, folder: &Folder) -> Result<Vec<OsString>, Failure> {
         let state = folder.state();
-        let (music, server) = match &self.server {
-            _ if self.is_empty() => (state.music, state.subsonic.zip(Some(SUBSONIC_PASSWORD))),
-            None => (self.named(&state.music), None),
+        let music = self.named(&state.music);
+        let server = match &self.server {
+            None if self.replaces => None,
+            None => state.subsonic.zip(Some(SUBSONIC_PASSWORD)),
             Some((server, password)) => {
                 folder.write(subsonic::PENDING_PASSWORD, password)?;
-                (self.named(&state.music), Some((server.clone(), subsonic::PENDING_PASSWORD)))
+                Some((server.clone(), subsonic::PENDING_PASSWORD))
             }
         };
         let mut flags: Vec<_> = music.iter().map(|it| pair("--music", it)).collect();
@@ -66,24 +78,31 @@ impl Sources {
     }
 
     pub fn save(&self, folder: &Folder) -> Result<(), Failure> {
-        if !self.is_empty() {
+        if self.replaces || self.server.is_some() {
             subsonic::save(folder, self.server.clone())?;
-            folder.update(|state| state.music = self.named(&state.music))?;
         }
+        folder.update(|state| state.music = self.named(&state.music))?;
         subsonic::discard_pending(folder)
     }
 
-    fn is_empty(&self) -> bool {
-        self.music.is_empty() && self.server.is_none()
+    /// The folders of the last run that stay, even if their drive is away. A typed folder takes the place of those within it.
+    fn kept(&self, last_run: &[OsString]) -> Vec<MusicFolder> {
+        let mut kept: Vec<_> = last_run.iter().map(|it| MusicFolder::split(it)).collect();
+        kept.retain(|old| {
+            !self.replaces && !self.music.iter().any(|new| old.path.starts_with(&new.path))
+        });
+        kept
     }
 
-    /// Gives the folders different names. Typed names come first, then those of the last run.
+    /// Gives the folders different names. Folders that stay keep theirs; then come typed names, and then those of the last run.
     fn named(&self, last_run: &[OsString]) -> Vec<OsString> {
         let earlier = |path: &Path| {
             last_run.iter().map(|it| MusicFolder::split(it)).find(|it| it.path == path)
         };
         let mut folders = self.music.clone();
         let mut taken: Vec<_> = folders.iter().filter_map(|it| it.name.clone()).collect();
+        let kept = self.kept(last_run);
+        taken.extend(kept.iter().map(MusicFolder::source_name));
         let mut unnamed: Vec<_> = folders.iter_mut().filter(|it| it.name.is_none()).collect();
         unnamed.sort_by_key(|it| earlier(&it.path).is_none());
         for folder in unnamed {
@@ -97,7 +116,7 @@ impl Sources {
             Some(name) => pair(name, path),
             None => path.into_os_string(),
         };
-        folders.into_iter().map(word).collect()
+        kept.into_iter().chain(folders).map(word).collect()
     }
 }
 
@@ -153,4 +172,32 @@ pub(super) fn validate(folder: &Path) -> Result<PathBuf, Failure> {
         },
     };
     Err(Failure::refused(ErrorCode::Local, format!("the music folder {name} {problem}")))
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    fn named(last_run: &[&str], typed: &[&str], replaces: bool) -> Vec<OsString> {
+        let music = typed.iter().map(|it| MusicFolder::split(OsStr::new(it))).collect();
+        let last_run: Vec<_> = last_run.iter().map(OsString::from).collect();
+        Sources { music, server: None, replaces }.named(&last_run)
+    }
+
+    #[test]
+    fn an_added_folder_leaves_the_others_and_their_names() {
+        let last_run = ["/ann/Music", "live=/ann/Tapes"];
+        assert_eq!(named(&last_run, &[], false), last_run);
+        let added = named(&last_run, &["/usb/Music"], false);
+        assert_eq!(added, ["/ann/Music", "live=/ann/Tapes", "usb-Music=/usb/Music"]);
+        assert_eq!(named(&last_run, &["/usb/Music"], true), ["/usb/Music"]);
+    }
+
+    #[test]
+    fn no_folder_is_added_twice() {
+        let last_run = ["/ann/Music", "live=/ann/Tapes"];
+        assert_eq!(named(&last_run, &["/ann/Tapes"], false), last_run);
+        assert_eq!(named(&last_run, &["old=/ann/Tapes"], false), ["/ann/Music", "old=/ann/Tapes"]);
+        assert_eq!(named(&last_run, &["/ann"], false), ["/ann"]);
+    }
 }

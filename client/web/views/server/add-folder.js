@@ -6,7 +6,7 @@ import { fill, h } from '../../ui/dom.js';
 import { field } from '../../ui/forms.js';
 import { dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
-import { caution, snippet } from './parts.js';
+import { snippet } from './parts.js';
 
 export const addFolder = () => dialog('Add a folder', () => later(build));
 
@@ -27,7 +27,6 @@ function stepsFor(installation, path) {
   if (command)
     return [
       snippet('Quit Jam there, and run this, with any other options that you use:', command),
-      installation.has_subsonic && caution('Repeat your --subsonic URL too, or that server is dropped.'),
       h('p', 'quiet', 'The room, the queue and the guests’ link come back, and Jam remembers the folders.'),
     ];
   return [
