@@ -6,9 +6,11 @@
 mod account;
 mod backups;
 mod banner;
+mod copying;
 mod defaults;
 mod folder;
 mod founder;
+mod friends;
 mod music;
 mod node;
 mod offer;

@@ -14,6 +14,7 @@ use jam_world::{World, replace_secret, system};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::copying;
 use super::defaults::{self, Intent};
 use crate::cli::{HostArgs, Options, home_folder, hosts};
 use crate::error::Failure;
@@ -68,6 +69,7 @@ pub(super) struct State {
     pub invite: [u8; 16],
     /// Sources that were set to copy everything. An operator may have turned that off since.
     pub copied_sources: Vec<String>,
+    pub copying: copying::Record,
     /// The music was paused only because the host ended the party.
     pub resumes: bool,
     pub last_run: Option<LastRun>,

@@ -1,4 +1,4 @@
-//! The host's folders: starts their music, and has other machines copy it.
+//! The host's folders: starts their music.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::banner::notice;
 use super::party::Party;
+use crate::cli::Options;
 use crate::commands::View;
 use crate::commands::edit::Editor;
 use crate::commands::order::read;
@@ -71,7 +72,7 @@ pub(super) async fn start(party: &Party<'_>) {
     let (request, mut last_failure) = (hex::encode(rand::random::<[u8; 16]>()), None);
     while !is_started || !is_reported {
         let step = async {
-            let status = status(party).await?;
+            let status = status(&party.admin).await?;
             is_started = is_started || play(party, offered(&status) > 0, &request).await?;
             if is_started && party.folder.state().resumes {
                 party.folder.update(|state| state.resumes = false)?;
@@ -172,43 +173,8 @@ fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {
     text
 }
 
-/// Sets each source, once, to copy everything, so that the party outlives the machine that has it.
-pub(super) async fn copy_everything(party: &Party<'_>) -> Result<(), Failure> {
-    let done = party.folder.state().copied_sources;
-    let members = party.admin.find_for_operator().await?.status().clone();
-    let own = members.nodes.iter().find(|it| it.id == members.answered_by).map(|it| it.place);
-    // After the first join, an operator may have turned copying off for another machine's source.
-    let is_due = |source: &&wire::SourceStatus| {
-        !done.contains(&source.name) && (Some(source.node) == own || members.nodes.len() == 2)
-    };
-    for source in status(party).await?.sources.iter().filter(is_due) {
-        let request = wire::ConfigureLibraryRequest {
-            source: source.name.clone(),
-            copy_all: Some(true),
-            ..Default::default()
-        };
-        let mut cluster = party.user.find().await?;
-        cluster
-            .ask("copying", async |node, _| {
-                node.service(LibraryClient::new).configure(request.clone()).await
-            })
-            .await?;
-        party.folder.update(|state| state.copied_sources.push(source.name.clone()))?;
-        if !source.problem.is_empty() {
-            continue;
-        }
-        let name = text::clean(&source.name);
-        let text = format!(
-            "Copying {name} to all machines. `jam library status` shows the progress, and `jam library source {} --copy on-demand` ends it.",
-            shlex::try_quote(&name).unwrap_or_default()
-        );
-        notice(&party.user, "copying", &text).await;
-    }
-    Ok(())
-}
-
-async fn status(party: &Party<'_>) -> Result<wire::LibraryStatus, Failure> {
-    let mut cluster = party.admin.find_for_operator().await?;
+pub(super) async fn status(admin: &Options) -> Result<wire::LibraryStatus, Failure> {
+    let mut cluster = admin.find_for_operator().await?;
     let asked = cluster.ask("the library's status", async |node, _| {
         node.service(SourcesClient::new).status(wire::LibraryStatusRequest {}).await
     });

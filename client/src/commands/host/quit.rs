@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::folder::Folder;
-use super::{account, backups, banner, node, prompt, quorum};
+use super::{account, backups, banner, friends, node, prompt, quorum};
 use crate::cli::target::Target;
 use crate::cli::{HostArgs, OnQuit, Options};
 use crate::commands::View;
@@ -26,11 +26,12 @@ pub(super) async fn run(local: &Options, args: &HostArgs, folder: &Folder, is_by
     let admin = &node::admin(local, &folder.path);
     let Ok(Ok(now)) = timeout(STEP_TIMEOUT, quorum::show(admin)).await else { return };
     if !now.has_quorum {
-        return;
+        return friends::end_party(admin, folder, &now).await;
     }
     let _ = timeout(STEP_TIMEOUT, backups::write_latest(admin, &folder.path)).await;
     if folder.state().is_joined {
-        return leave(admin, false, is_by_hand).await;
+        leave(admin, false, is_by_hand).await;
+        return friends::end_party(admin, folder, &now).await;
     }
     let can_go_on = others_have_quorum(&now);
     let choice = match args.on_quit {
@@ -47,10 +48,11 @@ pub(super) async fn run(local: &Options, args: &HostArgs, folder: &Folder, is_by
         tracing::debug!("could not pause the party");
     }
     if is_alone {
-        return;
+        return friends::end_party(admin, folder, &now).await;
     }
     if ends {
-        return leave(admin, true, is_by_hand).await;
+        leave(admin, true, is_by_hand).await;
+        return friends::end_party(admin, folder, &now).await;
     }
     let text = match can_go_on {
         true => {

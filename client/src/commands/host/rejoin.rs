@@ -128,6 +128,7 @@ pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Re
         music: Vec::new(),
         subsonic: None,
         copied_sources: Vec::new(),
+        copying: Default::default(),
         ..before
     };
     state.reset_room();

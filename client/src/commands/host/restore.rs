@@ -109,6 +109,7 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
     }
     folder.update(|state| {
         state.is_joined = false;
+        state.copying.distrust();
         state.person = host.map(|host| host.id.to_wire()).unwrap_or_default();
         state.reset_room();
         if let Some(room) = room {

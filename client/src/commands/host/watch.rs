@@ -7,8 +7,9 @@ use jam_proto::wire::v1 as wire;
 use jam_world::system::Awake;
 use tokio::time::{Instant, sleep};
 
+use super::banner;
+use super::friends::Presence;
 use super::party::{Link, Party};
-use super::{banner, music};
 use crate::cli::Options;
 use crate::error::Failure;
 
@@ -21,14 +22,13 @@ struct Watch<'a> {
     awake: Option<Awake>,
     /// `None`: a guest has arrived, or the hint was given.
     hint_at: Option<Instant>,
-    /// How many nodes were running when copying was last set up.
-    nodes: usize,
+    presence: Presence,
 }
 
 pub(super) async fn run(party: &Party<'_>, link: Link) -> Infallible {
     let hint_at = Instant::now().checked_add(party.args.hint_after);
     let hint_at = hint_at.filter(|_| !party.args.listen.ip().is_loopback());
-    let mut watch = Watch { party, link, awake: None, hint_at, nodes: 1 };
+    let mut watch = Watch { party, link, awake: None, hint_at, presence: Presence::default() };
     loop {
         // The player reports outages, and the next round tries again.
         for result in [watch.check_link().await, watch.check_room().await] {
@@ -70,11 +70,7 @@ impl Watch<'_> {
             banner::notice(user, "no_guests", &hint(&self.link)).await;
         }
         let nodes = cluster.status().nodes.iter().filter(|node| node.alive).count();
-        if nodes > self.nodes {
-            music::copy_everything(self.party).await?;
-        }
-        self.nodes = nodes;
-        Ok(())
+        self.presence.poll(&self.party.admin, self.party.folder, nodes).await
     }
 }
 

@@ -117,7 +117,11 @@ async fn friends_are_told_that_the_host_has_ended_the_party() {
     let [ann, bob, cat] = ["ann", "bob", "cat"].map(Home::new);
     let (mut host, _) = ann.silent(&["Music", "--on-quit=end"]).await;
     let _friends = join(&ann, [&bob, &cat]).await;
+    ann.notice("copying").await;
     assert!(host.end(Signal::TERM).success());
+    assert!(ann.notice("on_demand").await.contains("Music"));
+    let reminder = ann.notice("machines_remain").await;
+    assert!(reminder.contains("remove bob") && reminder.contains("remove cat"), "{reminder}");
     let told = bob.notice("no_quorum").await;
     assert!(told.contains("ann has ended the party"), "{told}");
 }

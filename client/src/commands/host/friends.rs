@@ -1,0 +1,150 @@
+//! What happens when friends' machines come, and when the party with them ends.
+
+use std::time::Duration;
+
+use jam_proto::wire::v1::{MachineStatus, ShowFailoverReply};
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::folder::Folder;
+use super::{banner, copying, quorum};
+use crate::cli::Options;
+use crate::error::Failure;
+use crate::print::text;
+
+/// Enough polls for a new machine's sources to appear, and for a stall of the Wi-Fi to pass.
+const SETTLE_POLLS: u8 = 5;
+/// Somebody waits for the exit, and the next start finishes the work.
+const END_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Follows the number of running nodes.
+#[derive(Default)]
+pub(super) struct Presence {
+    nodes: usize,
+    polls_left: u8,
+}
+
+impl Presence {
+    /// A poll that fails does not count.
+    pub async fn poll(
+        &mut self,
+        admin: &Options,
+        folder: &Folder,
+        nodes: usize,
+    ) -> Result<(), Failure> {
+        if nodes > self.nodes || nodes == 1 && self.nodes > 1 {
+            self.polls_left = SETTLE_POLLS;
+        }
+        self.nodes = nodes;
+        match self.polls_left {
+            0 => return Ok(()),
+            _ if nodes > 1 => copying::begin(admin, folder).await?,
+            1 => end_if_alone(admin, folder).await?,
+            _ => {}
+        }
+        self.polls_left -= 1;
+        Ok(())
+    }
+}
+
+async fn end_if_alone(admin: &Options, folder: &Folder) -> Result<(), Failure> {
+    let state = folder.state();
+    if state.copying.is_active && !state.is_joined {
+        let now = quorum::show(admin).await?;
+        if others(&now).all(|it| !it.is_running) {
+            end_party(admin, folder, &now).await;
+        }
+    }
+    Ok(())
+}
+
+/// For a machine that quits or is left alone. `now` says which machines there are.
+pub(super) async fn end_party(admin: &Options, folder: &Folder, now: &ShowFailoverReply) {
+    let is_joined = folder.state().is_joined;
+    if now.has_quorum && ends_copying(now, is_joined) {
+        match timeout(END_TIMEOUT, copying::end(admin, folder)).await {
+            Ok(Ok(())) => {}
+            Ok(Err(failure)) => tracing::warn!(%failure, "could not turn copying off"),
+            Err(_) => tracing::warn!("could not turn copying off in time"),
+        }
+    }
+    if !is_joined && let Some(text) = reminder(now) {
+        let machines = friends(now).map(|it| json!({"node": it.node, "name": it.name}));
+        let fields = json!({"machines": Vec::from_iter(machines)});
+        banner::event(admin, "machines_remain", &text, fields).await;
+    }
+}
+
+/// Machines that stay need the copies. A server has no `jam host`, so the last friend to leave it ends the copying.
+fn ends_copying(now: &ShowFailoverReply, is_joined: bool) -> bool {
+    let services = others(now).filter(|it| !it.is_personal).count();
+    match is_joined {
+        true => services == 1 && friends(now).all(|it| !it.is_running),
+        false => services == 0,
+    }
+}
+
+fn reminder(now: &ShowFailoverReply) -> Option<String> {
+    let line = |machine: &MachineStatus| {
+        let name = text::clean(&machine.name);
+        format!("\n  {name}: jam cluster remove {}", argument(now, machine))
+    };
+    let lines: String = friends(now).map(line).collect();
+    (!lines.is_empty()).then(|| {
+        format!(
+            "These machines still hold the party's data, with its accounts and copied songs, and have an operator's rights. \
+             To remove one, run its command while Jam runs here:{lines}\n\
+             A removal ends the rights. Only the machine's owner can delete the data."
+        )
+    })
+}
+
+/// The machine's name if a shell and `jam cluster remove` both take it as it is, or else its id.
+fn argument(now: &ShowFailoverReply, machine: &MachineStatus) -> String {
+    let name = &machine.name;
+    let namesakes = now.machines.iter().filter(|it| it.name.to_lowercase() == name.to_lowercase());
+    let is_word = name.starts_with(char::is_alphabetic) && name.chars().all(char::is_alphanumeric);
+    if is_word && namesakes.count() == 1 { name.clone() } else { machine.node.to_string() }
+}
+
+fn others(now: &ShowFailoverReply) -> impl Iterator<Item = &MachineStatus> {
+    now.machines.iter().filter(move |it| it.node != now.answered_by)
+}
+
+fn friends(now: &ShowFailoverReply) -> impl Iterator<Item = &MachineStatus> {
+    others(now).filter(|it| it.is_personal)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// As node 1 sees them. All run, and only `nas` is a service.
+    fn party(names: &[&str]) -> ShowFailoverReply {
+        let machines = names.iter().zip(1_u64..).map(|(&name, node)| MachineStatus {
+            node,
+            name: name.to_owned(),
+            is_personal: name != "nas",
+            is_running: true,
+            ..Default::default()
+        });
+        ShowFailoverReply { machines: machines.collect(), answered_by: 1, ..Default::default() }
+    }
+
+    #[test]
+    fn each_friends_machine_gets_a_command_that_names_only_it() {
+        assert_eq!(reminder(&party(&["ann", "nas"])), None);
+        let text = reminder(&party(&["ann", "bob", "Ann", "2", "a;b", "nas"])).expect("a text");
+        let commands = text.lines().filter_map(|line| line.split_once("jam cluster remove "));
+        assert_eq!(Vec::from_iter(commands.map(|(_, machine)| machine)), ["bob", "3", "4", "5"]);
+    }
+
+    #[test]
+    fn copying_stays_on_for_machines_that_stay() {
+        assert!(ends_copying(&party(&["ann", "bob"]), false));
+        assert!(!ends_copying(&party(&["ann", "bob", "nas"]), false));
+        assert!(!ends_copying(&party(&["bob", "ann"]), true));
+        assert!(!ends_copying(&party(&["bob", "cat", "nas"]), true));
+        assert!(ends_copying(&party(&["bob", "nas"]), true));
+    }
+}
