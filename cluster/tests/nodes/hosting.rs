@@ -206,6 +206,9 @@ async fn folders_get_different_names_and_a_refused_command_line_is_not_saved() {
     expect_source(&["usb/Music", "Music"], "usb-Music").await;
     assert_eq!(saved(), json!([before[1], before[0]]));
     expect_source(&["Music", "stick=usb/Music"], "stick").await;
+    let both = saved();
+    expect_source(&["--add", "usb/Music"], "stick").await;
+    assert_eq!(saved(), both);
 }
 
 #[tokio::test]

@@ -113,6 +113,43 @@ async fn a_host_keeps_the_account_in_a_party_that_a_friend_recovered() {
 }
 
 #[tokio::test]
+async fn a_visit_brings_no_unnamed_music_and_leaves_a_recovered_party_in_place() {
+    let [ann, bob, cat, dan] = ["ann", "bob", "cat", "dan"].map(Home::new);
+    let start = async |words: &[&str]| {
+        let mut command = bob.host(words);
+        command.arg("--output=none").env_remove("JAM_DATA");
+        // This value is refused unless the join ignores it.
+        if words[0].starts_with("--join") {
+            command.env("JAM_SUBSONIC", "no-url");
+        }
+        bob.start(&mut command).await.0
+    };
+    let (first_party, _) = ann.silent(&[]).await;
+    let visit = start(&[&invite(&ann), "Music"]).await;
+    bob.notice("library").await;
+    drop((visit, first_party));
+
+    let (second_party, _) = dan.silent(&[]).await;
+    let _waiting = start(&[&invite(&dan)]).await;
+    assert!(bob.notice("rejoining").await.contains("--add DIR"));
+    assert!(bob.notice("library").await.starts_with("There is no music yet"));
+
+    second_party.crash();
+    bob.notice("no_quorum").await;
+    let recovered = start(&["--recover", "--yes"]).await;
+    bob.jam(&["playlist", "create", "Road"]);
+    drop(recovered);
+
+    let _third_party = cat.silent(&[]).await;
+    let visit = start(&[&invite(&cat)]).await;
+    bob.notice("own_party").await;
+    assert!(!bob.playlists().contains("Road"));
+    drop(visit);
+    let _own = start(&["Music"]).await;
+    assert!(bob.playlists().contains("Road"));
+}
+
+#[tokio::test]
 async fn friends_are_told_that_the_host_has_ended_the_party() {
     let [ann, bob, cat] = ["ann", "bob", "cat"].map(Home::new);
     let (mut host, _) = ann.silent(&["Music", "--on-quit=end"]).await;
