@@ -46,7 +46,11 @@ export type Installation = {
   folders: string[];
   has_subsonic: boolean;
   backup_every_secs: number | null;
-  host: { data: string; backup_unix: number | null } | null;
+  host: {
+    data: string;
+    backup_unix: number | null;
+    second_folder?: { folder: string; copied_unix: number | null; problem: string | null } | null;
+  } | null;
 };
 type Services = Methods & {
   'Cluster/Status': Call<Empty, { nodes: NodeStatus[] }>;

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { lastBackups, quote, size, withFolder } from '../../../client/web/state/server.js';
+import { lastBackups, quote, secondFolderProblem, size, withFolder } from '../../../client/web/state/server.js';
 
 test('a size never has four digits before its unit', () => {
   assert.deepEqual([0, 999_900, 999_990, 1.25e10, 4e12].map(size), ['0 kB', '999.9 kB', '1 MB', '12.5 GB', '4 TB']);
@@ -34,4 +34,15 @@ test('the last backup of each kind is the newest that any node knows', () => {
   const disks = [null, { last_backup_unix: 5, last_download_unix: 9 }, { last_backup_unix: 7 }];
   const found = lastBackups(disks.map((disk) => ({ disk }))).map(({ unix, title }) => `${unix} ${title}`);
   assert.deepEqual(found, ['9 Sent to a browser', '7 Written to a file or a store']);
+});
+
+test('the second folder shows its last success, and a failure since', () => {
+  const hosting = (copied_unix, problem) => ({
+    host: { data: '/data', backup_unix: 9, second_folder: { folder: '/mnt/jam', copied_unix, problem } },
+  });
+  const found = lastBackups([], hosting(5, 'no disk')).map(({ unix, title }) => `${unix} ${title}`);
+  assert.deepEqual(found, ['9 Automatic, on the same disk', '5 Copied to the second folder']);
+  assert.match(secondFolderProblem(hosting(5, 'no disk')), /failed: no disk$/);
+  assert.match(secondFolderProblem(hosting(null, null)), /^No backup has been copied/);
+  assert.equal(secondFolderProblem(hosting(5, null)), null);
 });

@@ -22,6 +22,7 @@ mod quorum;
 mod recover;
 mod rejoin;
 mod restore;
+mod second_folder;
 mod sources;
 mod speakers;
 mod subsonic;
@@ -103,6 +104,7 @@ async fn host(
     }
     // The node has accepted the command line.
     sources.save(folder)?;
+    second_folder::configure(args, &folder.path)?;
     folder.update(|state| {
         state.is_joined |= args.join.is_some();
         state.last_run = Some(run);

@@ -1,5 +1,6 @@
 //! `jam podcast`. Subscriptions and their URLs stay on this machine; the cluster gets audio, titles, notes and chapters.
 
+mod backup;
 mod books;
 mod elsewhere;
 mod feeds;
@@ -14,6 +15,7 @@ mod transfer;
 use futures_util::FutureExt;
 use serde_json::{Value, json};
 
+pub(super) use self::backup::Subscriptions;
 pub(super) use self::feeds::keep_refreshing;
 use self::service::Service;
 pub(super) use self::store::Store;

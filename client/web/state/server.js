@@ -12,6 +12,8 @@ export function size(bytes) {
 export function lastBackups(reports, installation) {
   const newest = (/** @type {'last_backup_unix' | 'last_download_unix'} */ field) =>
     Math.max(0, ...reports.map(({ disk }) => disk?.[field] ?? 0));
+  const second = installation?.host?.second_folder;
+  const advice = second ? '' : ' It is lost with that disk; “jam host --backup-folder DIR” keeps a copy elsewhere.';
   return [
     { unix: newest('last_backup_unix'), title: 'Written to a file or a store', about: 'By a command or a schedule.' },
     {
@@ -22,11 +24,19 @@ export function lastBackups(reports, installation) {
     {
       unix: installation?.host?.backup_unix ?? 0,
       title: 'Automatic, on the same disk',
-      about: `In “backups” in ${installation?.host?.data}. It is lost with that disk, so keep a copy elsewhere.`,
+      about: `In “backups” in ${installation?.host?.data}.${advice}`,
     },
+    { unix: second?.copied_unix ?? 0, title: 'Copied to the second folder', about: `In ${second?.folder}.` },
   ]
     .filter(({ unix }) => unix > 0)
     .sort((a, b) => b.unix - a.unix);
+}
+
+/** Why the second folder may lack the newest backup. @param {Installation} [installation] */
+export function secondFolderProblem(installation) {
+  const second = installation?.host?.second_folder;
+  if (second?.problem) return `The last copy to the second folder failed: ${second.problem}`;
+  return second && !second.copied_unix ? `No backup has been copied to ${second.folder} yet.` : null;
 }
 
 /** One word for a POSIX shell, or for PowerShell on Windows. @param {string} word */

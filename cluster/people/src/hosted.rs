@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::files::read;
 
 const FILE: &str = "party";
+/// In the data folder of `jam host`.
+const SECOND_FOLDER_FILE: &str = "second-folder.json";
 
 #[derive(Deserialize)]
 pub struct Hosted {
@@ -32,6 +34,15 @@ pub struct HostFolder {
     data: String,
     /// When the newest backup of this cluster in it was written.
     backup_unix: Option<u64>,
+    second_folder: Option<SecondFolder>,
+}
+
+/// Where `jam host` copies its backups, and how that last went.
+#[derive(Serialize, Deserialize)]
+struct SecondFolder {
+    folder: String,
+    copied_unix: Option<i64>,
+    problem: Option<String>,
 }
 
 impl HostFolder {
@@ -51,6 +62,9 @@ impl HostFolder {
         let newest =
             own.filter_map(|(_, file)| file.modified.duration_since(UNIX_EPOCH).ok()).max();
         let backup_unix = newest.map(|since| since.as_secs());
-        Ok(Some(Self { data: folder.display().to_string(), backup_unix }))
+        // The file names no folder once copying is turned off.
+        let second_folder = read(disk, &folder.join(SECOND_FOLDER_FILE))?
+            .and_then(|text| serde_json::from_str(&text).ok());
+        Ok(Some(Self { data: folder.display().to_string(), backup_unix, second_folder }))
     }
 }

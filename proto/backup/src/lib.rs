@@ -25,7 +25,7 @@ mod write;
 pub use download::Download;
 pub use error::{BackupError, Flaw};
 pub use links::{link_songs, retain_songs};
-pub use read::{Contents, check, read_state};
+pub use read::{Contents, check, read_head, read_state};
 pub use restore::{SEED, UNFINISHED_SEED, expect_empty, restore, seed_writer};
 pub use state::{State, StateReader, state_pieces};
 pub use stored::{BackupName, BackupStore, Maker, Pruned, Upload};

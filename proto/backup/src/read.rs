@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::Read;
+use std::io::{Read, Seek};
 use std::path::Path;
 
 use jam_proto::ids::ContentHash;
-use jam_proto::wire::v1::BackupPiece;
+use jam_proto::wire::v1::{BackupHead, BackupPiece};
 
 use crate::STATE_FILE;
 use crate::error::{At, BackupError, Flaw};
-use crate::frames::Frames;
+use crate::frames::{self, Frames};
 use crate::songs::{self, SongHasher};
 use crate::state::{State, StateReader};
 
@@ -59,6 +59,14 @@ pub fn check(path: &Path) -> Result<Contents, BackupError> {
 /// The first thing that is wrong with it.
 pub fn read_state(source: impl Read, path: &Path) -> Result<State, BackupError> {
     Ok(read_file(source, path, &mut |_| Ok(()))?.0)
+}
+
+/// Finds out where and when a backup file was taken. It skips the songs, and verifies nothing.
+///
+/// # Errors
+/// If the file has no header.
+pub fn read_head(source: impl Read + Seek, path: &Path) -> Result<BackupHead, BackupError> {
+    frames::find_head(source).at(path)
 }
 
 /// As [`check`], and gives the pieces of its songs to `take`.

@@ -132,7 +132,7 @@ pub enum ClusterVerb {
     /// It has no logins, invites or guests, and accepts no node of the old cluster.
     #[command(after_help = "Example:\n  jam cluster restore monday.jam --data /var/lib/jam")]
     Restore {
-        /// The backup; the URL of a store means its latest one, unless that is empty or several clusters use the store
+        /// The backup; a folder of backup files means the newest one. So does the URL of a store, unless that is empty or several clusters use the store
         #[arg(value_name = "FILE|DIR|URL")]
         backup: BackupPlace,
         /// The new data folder; it must be empty

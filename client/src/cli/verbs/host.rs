@@ -46,9 +46,12 @@ pub(crate) struct HostArgs {
     /// Go on without machines that are gone: found a new cluster from this machine's data
     #[arg(long, hide_env = true)]
     pub recover: bool,
-    /// Start from a backup; any current data is moved aside
-    #[arg(long, value_name = "FILE", hide_env = true)]
+    /// Start from a backup, or from the newest one in a folder; any current data is moved aside
+    #[arg(long, value_name = "FILE|DIR", hide_env = true)]
     pub restore: Option<BackupPlace>,
+    /// Also copy the daily backups to this existing folder, on another disk; `none` stops that [default: that of the last run]
+    #[arg(long, value_name = "DIR")]
+    pub backup_folder: Option<PathBuf>,
     /// Do not ask for a music folder, or before --recover or --restore; all three count only on the command line
     #[arg(long, hide_env = true)]
     pub yes: bool,
@@ -115,6 +118,10 @@ impl HostArgs {
 
     pub fn validate(&self) -> Result<(), Failure> {
         self.bridge.validate()?;
+        if self.backup_folder.as_ref().is_some_and(|it| it.to_string_lossy().contains("://")) {
+            let why = "--backup-folder takes a folder; for an object store, run `jam cluster backup URL --songs`";
+            return Err(Failure::Usage(why.to_owned()));
+        }
         let modes = [self.recover, self.restore.is_some(), self.join.is_some()];
         match modes.into_iter().filter(|is_given| *is_given).count() {
             0 | 1 => Ok(()),

@@ -1,5 +1,8 @@
 //! `jam cluster backup`, `backup check` and `restore`.
 
+pub(in crate::commands) mod attachments;
+pub(in crate::commands) mod choice;
+
 use std::path::Path;
 
 use jam_backup::{BackupName, BackupStore, Contents, Maker, State, Writer};
@@ -106,7 +109,9 @@ pub(super) async fn restore(
     data: &Path,
     output: Output,
 ) -> Result<(), Failure> {
-    show_restored(&unpack(backup, data).await?, data, output);
+    let choice = choice::choose(backup)?;
+    choice.warnings.iter().for_each(|warning| output.warn(warning));
+    show_restored(&unpack(&choice.place, data).await?, data, output);
     Ok(())
 }
 
@@ -116,7 +121,7 @@ pub(in crate::commands) async fn unpack(
     data: &Path,
 ) -> Result<Contents, Failure> {
     Ok(match backup {
-        BackupPlace::Path(path) => jam_backup::restore(path, data)?,
+        BackupPlace::Path(path) => unpack_path(path, data)?,
         BackupPlace::Store(url, name) => {
             let store = BackupStore::open(url)?;
             let name = match name {
@@ -126,6 +131,16 @@ pub(in crate::commands) async fn unpack(
             store.restore(&name, data).await?
         }
     })
+}
+
+fn unpack_path(path: &Path, data: &Path) -> Result<Contents, Failure> {
+    let mut contents = jam_backup::restore(path, data)?;
+    if let Err(failure) = attachments::restore_songs(path, data, &mut contents) {
+        // Without its seed, no node starts from the folder, and the restore can be repeated.
+        let _ = std::fs::remove_file(data.join(jam_backup::SEED));
+        return Err(failure);
+    }
+    Ok(contents)
 }
 
 /// The latest backup in a store, unless it may be that of a node which restarted on an empty disk.

@@ -11,22 +11,23 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use jam_backup::{State, Writer};
 use jam_proto::error_code::ErrorKind;
-use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::shard::Shard;
-use jam_world::{World, system};
+use jam_world::{World, replace_secret, system};
 use prost::Message;
 use serde_json::json;
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep};
 
 use super::folder::{BACKUPS, NODE, unusable};
-use super::{banner, quorum, swap};
+use super::{banner, quorum, second_folder, swap};
 use crate::cli::Options;
+use crate::commands::cluster::backup::attachments::{irreplaceable, songs_of, subscriptions_of};
 use crate::commands::cluster::download;
+use crate::commands::podcasts::Subscriptions;
 use crate::error::Failure;
 use crate::print::text;
 
-const KEEP: usize = 7;
+pub(super) const KEEP: usize = 7;
 /// The music starts first.
 const START_DELAY: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
@@ -39,12 +40,23 @@ const DELETED_PER_BACKUP: usize = 2;
 /// The backups of one cluster.
 struct Backups {
     data: PathBuf,
+    /// The start of its id, in hex.
+    cluster: String,
     /// How their names end.
     suffix: String,
 }
 
 pub(super) async fn run(admin: &Options, data: &Path) -> Infallible {
     let backups = Backups::new(data, &quorum::ready(admin).await.cluster_id);
+    let changed = Notify::new();
+    tokio::select! {
+        never = keep_writing(admin, &backups, &changed) => never,
+        never = second_folder::run(admin, data, &backups.cluster, &changed) => never,
+    }
+}
+
+async fn keep_writing(admin: &Options, backups: &Backups, changed: &Notify) -> Infallible {
+    let data = &backups.data;
     sleep(START_DELAY).await;
     let (mut last_daily, mut has_warned) = (Instant::now(), false);
     let mut written = None;
@@ -54,6 +66,9 @@ pub(super) async fn run(admin: &Options, data: &Path) -> Infallible {
         let file = daily.clone().unwrap_or_else(|| backups.latest());
         let unless = written.filter(|_| daily.is_none());
         let outcome = write(admin, data, &file, unless).await;
+        if outcome.as_ref().is_ok_and(|contents| contents.is_none() || *contents != unless) {
+            changed.notify_one();
+        }
         if let Ok(contents) = &outcome
             && daily.is_none()
         {
@@ -84,27 +99,14 @@ pub(super) async fn run(admin: &Options, data: &Path) -> Infallible {
 
 pub(super) async fn write_latest(admin: &Options, data: &Path) {
     let Ok(cluster) = admin.find_for_operator().await else { return };
-    if let Err(failure) =
-        write(admin, data, &Backups::new(data, &cluster.status().cluster_id).latest(), None).await
-    {
+    let backups = Backups::new(data, &cluster.status().cluster_id);
+    let outcome = async {
+        write(admin, data, &backups.latest(), None).await?;
+        second_folder::copy(data, &backups.cluster).await
+    };
+    if let Err(failure) = outcome.await {
         banner::notice(admin, "no_backup", &format!("Can't back up: {failure}")).await;
     }
-}
-
-/// The folder with a backup's songs that no music folder has. They are hard links, which take no space.
-pub(super) fn songs_of(backup: &Path) -> PathBuf {
-    backup.with_extension("uploads")
-}
-
-/// A likely backup to restore from a folder. The user chooses, because copying may have changed the files' times.
-pub(super) fn suggest(folder: &Path) -> Option<PathBuf> {
-    let entries = fs::read_dir(folder).ok()?.flatten();
-    let files = entries.filter(|it| it.path().extension().is_some_and(|it| it == "jam"));
-    let rank = |file: &fs::DirEntry| {
-        let is_latest = file.file_name().to_string_lossy().starts_with("latest-");
-        (is_latest, file.metadata().and_then(|it| it.modified()).ok(), file.file_name())
-    };
-    files.max_by_key(rank).map(|it| it.path())
 }
 
 /// Such as `2026-12-25`, in UTC.
@@ -115,7 +117,8 @@ pub(super) fn day(unix: i64) -> String {
 
 impl Backups {
     fn new(data: &Path, cluster: &[u8]) -> Self {
-        Self { data: data.to_owned(), suffix: format!("-{:.8}.jam", hex::encode(cluster)) }
+        let cluster = format!("{:.8}", hex::encode(cluster));
+        Self { data: data.to_owned(), suffix: format!("-{cluster}.jam"), cluster }
     }
 
     fn path(&self, stem: &str) -> PathBuf {
@@ -152,13 +155,14 @@ impl Backups {
         for (_, name) in &own[..own.len().saturating_sub(KEEP).min(DELETED_PER_BACKUP)] {
             let file = self.data.join(BACKUPS).join(name);
             swap::unless_missing(fs::remove_dir_all(songs_of(&file)))?;
+            swap::unless_missing(fs::remove_file(subscriptions_of(&file)))?;
             fs::remove_file(file)?;
         }
         Ok(())
     }
 }
 
-/// On its own thread, because decoding a large state would hold up the player for seconds. Returns the [`fingerprint`] of the state,
+/// On its own thread, because decoding a large state would hold up the player for seconds. Returns the [`fingerprint`] of the backup,
 /// and writes nothing if that is `unless`.
 async fn write(
     admin: &Options,
@@ -166,45 +170,65 @@ async fn write(
     file: &Path,
     unless: Option<blake3::Hash>,
 ) -> Result<Option<blake3::Hash>, Failure> {
-    let failed = |error| Failure::local("can't run the backup", error);
     let (admin, data, file) = (admin.clone(), data.to_owned(), file.to_owned());
-    let work = move || {
+    on_thread(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let fetch = async { download::state(&mut admin.find_for_operator().await?, false).await };
-        let state = runtime.map_err(failed)?.block_on(fetch)?;
-        let contents = fingerprint(&state.shard);
+        let state = runtime.map_err(cannot_run)?.block_on(fetch)?;
+        let subscriptions =
+            Subscriptions::of(&admin, &state.shard)?.encode().map_err(cannot_run)?;
+        let contents = fingerprint(&state.shard, subscriptions.as_deref());
         if contents.is_none() || contents != unless || !file.exists() {
-            store(state, &data, &file)?;
+            store(state, subscriptions.as_deref(), &data, &file)?;
         }
         Ok(contents)
-    };
-    let (sender, written) = oneshot::channel();
-    let thread = std::thread::Builder::new().name("jam-backup".into());
-    thread.spawn(move || drop(sender.send(work()))).map_err(failed)?;
-    written.await.map_err(|error| failed(io::Error::other(error)))?
+    })
+    .await
 }
 
-/// Equal for states that differ only in their time. `None`: a room plays, so the time matters.
-fn fingerprint(shard: &Shard) -> Option<blake3::Hash> {
+/// Unlike a blocking task, the thread does not delay the exit.
+pub(super) async fn on_thread<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Failure> {
+    let (sender, done) = oneshot::channel();
+    let thread = std::thread::Builder::new().name("jam-backup".into());
+    thread.spawn(move || drop(sender.send(work()))).map_err(cannot_run)?;
+    done.await.map_err(|error| cannot_run(io::Error::other(error)))?
+}
+
+fn cannot_run(error: io::Error) -> Failure {
+    Failure::local("can't run the backup", error)
+}
+
+/// Equal for backups that differ only in their time. `None`: a room plays, so the time matters.
+fn fingerprint(shard: &Shard, subscriptions: Option<&[u8]>) -> Option<blake3::Hash> {
     if shard.rooms_playing_at(shard.last_stamp()).next().is_some() {
         return None;
     }
     let mut snapshot = shard.to_wire();
     snapshot.last_stamp = 0;
-    Some(blake3::hash(&snapshot.encode_to_vec()))
+    let mut hasher = blake3::Hasher::new();
+    hasher.update(&snapshot.encode_to_vec()).update(subscriptions.unwrap_or_default());
+    Some(hasher.finalize())
 }
 
-fn store(state: State, data: &Path, file: &Path) -> Result<(), Failure> {
+fn store(
+    state: State,
+    subscriptions: Option<&[u8]>,
+    data: &Path,
+    file: &Path,
+) -> Result<(), Failure> {
     system::create_private_folder(&data.join(BACKUPS)).map_err(|error| unusable(data, error))?;
-    let has_file = |track: TrackId| {
-        state.shard.library().items_of(track).any(|it| it.source.is_some() && !it.is_missing)
-    };
-    let tracks = state.shard.tracks().map(|(id, _)| *id);
-    let uploads: Vec<ContentHash> = tracks.filter(|id| !has_file(*id)).map(Into::into).collect();
+    let kept = irreplaceable(&state);
     let (writer, songs) = (Writer::open(file)?, songs_of(file));
-    jam_backup::link_songs(&data.join(NODE), &songs, uploads.iter().copied())?;
+    jam_backup::link_songs(&data.join(NODE), &songs, kept.iter().copied())?;
+    let saved = match subscriptions {
+        Some(bytes) => replace_secret(World::real().disk.as_ref(), &subscriptions_of(file), bytes),
+        None => swap::unless_missing(fs::remove_file(subscriptions_of(file))),
+    };
+    saved.map_err(|error| unusable(data, error))?;
     writer.finish(state)?;
-    Ok(jam_backup::retain_songs(&songs, &uploads)?)
+    Ok(jam_backup::retain_songs(&songs, &kept)?)
 }
 
 #[cfg(test)]

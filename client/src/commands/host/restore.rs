@@ -1,11 +1,10 @@
 //! `jam host --restore`, and folders made by `jam cluster restore`. The host's account and room are looked up in the backup.
 
 use std::fs::File;
-use std::io::BufReader;
+use std::io::{BufReader, ErrorKind};
 use std::path::Path;
 
 use jam_backup::SEED;
-use jam_proto::error_code::ErrorCode;
 use jam_proto::people::{Actor, Kind, Person, Purpose};
 use jam_proto::room::Room;
 use jam_proto::rules::Role;
@@ -16,7 +15,9 @@ use serde_json::json;
 use super::folder::{Folder, PASSWORD, SONGS, State, unusable};
 use super::{account, backups, banner, founder, party, prompt, swap};
 use crate::cli::{BackupPlace, HostArgs, Options, hosts};
-use crate::commands::cluster::backup;
+use crate::commands::cluster::backup::choice::{Choice, choose};
+use crate::commands::cluster::backup::{self, attachments};
+use crate::commands::podcasts::Subscriptions;
 use crate::error::Failure;
 use crate::print::text;
 
@@ -26,15 +27,12 @@ pub(super) async fn run(
     from: &BackupPlace,
     path: &Path,
 ) -> Result<Folder, Failure> {
-    if let BackupPlace::Path(given) = from
-        && !given.join("state.jam").exists()
-        && let Some(file) = backups::suggest(given)
-    {
-        let why = format!("name one backup in that folder, such as {}", text::path(&file));
-        return Err(Failure::refused(ErrorCode::Local, why));
+    let Choice { place, warnings } = choose(from)?;
+    for warning in &warnings {
+        banner::notice(typed, "backup_choice", warning).await;
     }
     let folder = swap::open(path).await?;
-    let staged = stage(typed, args, from, &folder).await;
+    let staged = stage(typed, args, &place, &folder).await;
     // What is left now is discarded by the next start.
     let what = staged.inspect_err(|_| drop(swap::finish(&folder)))?;
     let state = folder.state();
@@ -59,9 +57,19 @@ async fn stage(
     let state = backup::unpack(from, &new).await?.state;
     find_host(typed, &folder.state(), &state.shard)?;
     jam_backup::link_songs(&folder.node(), &new, state.songs().into_keys())?;
-    if let BackupPlace::Path(file) = from {
-        jam_backup::link_songs(&backups::songs_of(file), &new, state.songs().into_keys())?;
+    let missing = attachments::count_missing(&state, &new);
+    if missing > 0 {
+        let text = format!(
+            "The backup lacks the audio of {} that its machine had in no music folder. If a folder *.uploads belongs to it, put \
+             that beside the file, and restore again.",
+            text::count(missing, "song")
+        );
+        banner::notice(typed, "backup_incomplete", &text).await;
     }
+    let subscriptions = match from {
+        BackupPlace::Path(file) => read_subscriptions(typed, file).await,
+        BackupPlace::Store(..) => Subscriptions::default(),
+    };
     let day = backups::day(state.head.taken_unix);
     let what = format!("the backup of {day} ({})", backup::summary(&state));
     if folder.node().exists() {
@@ -72,7 +80,26 @@ async fn stage(
         );
         prompt::confirm(typed, &cost, args.yes).await?;
     }
-    Ok(what)
+    Ok(match subscriptions.restore(typed).await? {
+        0 => what,
+        added => format!("{what}, and {}", text::count(added, "podcast subscription")),
+    })
+}
+
+/// The party is worth restoring without them.
+async fn read_subscriptions(typed: &Options, backup: &Path) -> Subscriptions {
+    let file = attachments::subscriptions_of(backup);
+    match std::fs::read(&file).and_then(|bytes| Subscriptions::decode(&bytes)) {
+        Ok(subscriptions) => subscriptions,
+        Err(error) => {
+            if error.kind() != ErrorKind::NotFound {
+                let file = text::path(&file);
+                let text = format!("Can't restore the podcast subscriptions in {file}: {error}.");
+                banner::notice(typed, "backup_incomplete", &text).await;
+            }
+            Subscriptions::default()
+        }
+    }
 }
 
 /// If the node is about to found a cluster from a backup, makes that backup's party this host's.

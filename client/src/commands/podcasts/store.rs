@@ -18,6 +18,7 @@ use crate::error::Failure;
 use crate::print::output::Output;
 use crate::print::text;
 
+const FOLDER: &str = "podcasts";
 const LOCK_POLL: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -75,7 +76,18 @@ impl Store {
             Some(id) => hex::encode(id.to_wire()),
             None => jam_podcasts::key(&[person.name()]),
         };
-        Ok(Self(options.state_dir()?.join("podcasts").join(name)))
+        Self::named(options, &name)
+    }
+
+    pub(super) fn named(options: &Options, name: &str) -> Result<Self, Failure> {
+        Ok(Self(options.state_dir()?.join(FOLDER).join(name)))
+    }
+
+    /// The names of the stores of everybody on this machine.
+    pub(super) fn names(options: &Options) -> Result<Vec<String>, Failure> {
+        let all = Self(options.state_dir()?.join(FOLDER));
+        let folders = all.optional(fs::read_dir(&all.0))?.into_iter().flatten().flatten();
+        Ok(folders.filter_map(|it| it.file_name().into_string().ok()).collect())
     }
 
     /// Removes all subscriptions.

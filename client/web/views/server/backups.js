@@ -2,7 +2,7 @@
 
 import { BACKUP_URL, prepareBackup } from '../../net/operator.js';
 import { nodes } from '../../state/app.js';
-import { size } from '../../state/server.js';
+import { secondFolderProblem, size } from '../../state/server.js';
 import { button, fill, h, section } from '../../ui/dom.js';
 import { counted, duration } from '../../ui/format.js';
 import { form, setting } from '../../ui/forms.js';
@@ -10,8 +10,11 @@ import { dialog } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { caution, snippet } from './parts.js';
 
-/** @param {{unix: number, title: string, about: string}[]} backups @param {boolean} isComplete Every node has reported. @param {number | null} [everySecs] */
-export function backupSection(backups, isComplete, everySecs) {
+/** @import {Installation} from '../../calls.js' */
+
+/** @param {{unix: number, title: string, about: string}[]} backups @param {boolean} isComplete Every node has reported. @param {Installation} [installation] */
+export function backupSection(backups, isComplete, installation) {
+  const everySecs = installation?.backup_every_secs;
   const rows = backups.map(({ unix, title, about }) =>
     h(
       'div',
@@ -23,6 +26,7 @@ export function backupSection(backups, isComplete, everySecs) {
   const notes = [
     isComplete && rows.length === 0 && 'There is no backup yet. Download one, and keep it on another disk.',
     !isComplete && 'A machine that has not reported may know of a later backup.',
+    secondFolderProblem(installation),
     !!everySecs && `A backup is scheduled every ${duration(everySecs * 1000)}.`,
   ].map((text) => text && h('p', 'setting quiet', text));
   return section(

@@ -60,7 +60,7 @@ function build(status) {
       button('Add a machine', () => addMachine(ids), { glyph: 'add', id: 'add-machine' }),
       h('ul', { id: 'nodes' }, rows),
     ),
-    backupSection(backups, isComplete, installation?.backup_every_secs),
+    backupSection(backups, isComplete, installation),
   ];
 }
 

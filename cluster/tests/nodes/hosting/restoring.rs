@@ -3,43 +3,66 @@
 use std::fs;
 
 use rustix::process::Signal;
+use serde_json::json;
 
 use super::host::{Home, text};
 use super::playing;
 use crate::cluster::wait;
 use crate::jam::Ran;
 
+/// `jam` refuses a private address without connecting to it.
+const FEED: &str = "http://127.0.0.1:1/paid-secret";
+
+/// Stores a subscription as `jam podcast subscribe` does, and returns its file.
+fn subscribe(home: &Home, person: &str) -> String {
+    let folder = format!(".local/state/jam/podcasts/{person}");
+    fs::create_dir_all(home.path(&folder)).expect("a folder");
+    let file = format!("{folder}/0a1b.json");
+    fs::write(home.path(&file), json!({"key": "0a1b", "url": FEED}).to_string()).expect("a file");
+    file
+}
+
 #[tokio::test]
 async fn an_automatic_backup_brings_the_party_to_a_new_computer() {
     let ann = Home::new("ann");
     fs::rename(ann.path("Music/slow-tide.opus"), ann.path("upload.opus")).expect("moved");
-    let (mut host, first) = ann.silent(&["Music"]).await;
+    fs::create_dir(ann.path("disk")).expect("a folder");
+    let (mut host, first) = ann.silent(&["Music", "--backup-folder=disk"]).await;
     let daily = ann.line(|line| line["kind"] == "backup").await;
+    ann.notice("backup_copied").await;
     ann.notice("library").await;
     ann.jam(&["add", "upload.opus"]);
     ann.jam(&["playlist", "create", "Road", "lantern"]);
     ann.jam(&["create", "Attic"]);
     let me = ann.jam(&["whoami"])["person"].clone();
+    let subscription = subscribe(&ann, text(&me));
+    ann.jam(&["cluster", "backup", "shared.jam"]);
+    let shared = fs::read(ann.path("shared.jam")).expect("a backup");
+    assert!(!String::from_utf8_lossy(&shared).contains(FEED));
     host.end(Signal::TERM);
     let (_, cluster) = text(&daily["file"]).rsplit_once('-').expect("a name");
     let latest = ann.path(&format!("data/backups/latest-{cluster}")).display().to_string();
-    assert!(ann.refusal(&["--restore=data/backups"]).contains(&format!("latest-{cluster}")));
+    assert!(ann.refusal(&["--restore=data/backups"]).contains("add --yes"));
+    let older = Ran::of(&mut ann.host(&["--restore", text(&daily["file"]), "--json"]));
+    assert!(older.stdout.contains("is not the newest backup"), "{older:?}");
+    let disk = ann.path("disk").display().to_string();
 
     for target in [None, Some("data"), Some("data/node")] {
         let new = Home::new("another-name");
         let mut command = new.host(&["Music", "--output=virtual"]);
         match target {
             Some(data) => drop(new.jam(&["cluster", "restore", &latest, "--data", data])),
-            None => _ = command.args(["--restore", &latest]),
+            None => _ = command.args(["--restore", &disk]),
         }
         fs::remove_file(new.path("Music/slow-tide.opus")).expect("removed");
         let (_host, line) = new.start(&mut command).await;
         assert_eq!(line["room"], first["room"], "{target:?}");
         assert_eq!(new.jam(&["whoami"])["person"], me);
         assert!(new.playlists().contains("Road"));
+        let id = blake3::hash(&fs::read(ann.path("upload.opus")).expect("a song")).to_hex();
+        assert!(new.path(&format!("data/node/songs/{}/{id}", &id[..2])).exists());
         if target.is_none() {
-            let id = blake3::hash(&fs::read(ann.path("upload.opus")).expect("a song")).to_hex();
-            assert!(new.path(&format!("data/node/songs/{}/{id}", &id[..2])).exists());
+            assert!(new.read(&subscription).contains(FEED));
             playing(&new).await;
         }
     }

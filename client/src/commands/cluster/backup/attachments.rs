@@ -1,0 +1,112 @@
+//! What `jam host` keeps beside a backup file, because it cannot be made again.
+//!
+//! ```text
+//! NAME.jam          the state
+//! NAME.podcasts     the machine's subscriptions, whose URLs no node may see
+//! NAME.uploads/     the songs, as hard links
+//! shared.uploads/   the songs of all backups in a second folder, whose disk may have no hard links
+//! ```
+
+use std::path::{Path, PathBuf};
+
+use jam_backup::{Contents, State};
+use jam_proto::ids::{ContentHash, TrackId};
+use jam_proto::library::{Item, Source};
+
+use crate::error::Failure;
+
+pub(in crate::commands) const SHARED_SONGS: &str = "shared.uploads";
+
+pub(in crate::commands) fn songs_of(backup: &Path) -> PathBuf {
+    backup.with_extension("uploads")
+}
+
+pub(in crate::commands) fn subscriptions_of(backup: &Path) -> PathBuf {
+    backup.with_extension("podcasts")
+}
+
+/// The songs that the backup's node cannot copy again, with their covers and lyrics, which may have come from other files.
+pub(in crate::commands) fn irreplaceable(state: &State) -> Vec<ContentHash> {
+    let mut files: Vec<ContentHash> = Vec::new();
+    for (id, track) in state.shard.tracks().filter(|(id, _)| !has_original(state, **id)) {
+        files.push((*id).into());
+        let extras =
+            track.derived.iter().filter(|it| it.name == "cover" || it.name.ends_with("lyrics"));
+        files.extend(extras.filter_map(|it| ContentHash::from_wire(&it.id).ok()));
+    }
+    files
+}
+
+/// How many such songs the restored data folder `data` lacks.
+pub(in crate::commands) fn count_missing(state: &State, data: &Path) -> usize {
+    let needed = state.songs();
+    let tracks = state.shard.tracks().filter(|(id, _)| !has_original(state, **id));
+    let files = tracks.map(|(id, _)| ContentHash::from(*id));
+    files.filter(|id| needed.contains_key(id) && !song_path(data, id).exists()).count()
+}
+
+fn has_original(state: &State, track: TrackId) -> bool {
+    let library = state.shard.library();
+    let is_original = |item: &Item| {
+        let source = item.source.and_then(|id| library.source(id));
+        let is_current = !item.is_missing && !item.is_hidden && item.current_track() == Some(track);
+        is_current && source.is_some_and(|it| is_readable_at(it, state.head.place))
+    };
+    library.items_of(track).any(|item| is_original(item))
+}
+
+/// The folder of another machine does not count, because a restored cluster has no other machines.
+fn is_readable_at(source: &Source, node: u64) -> bool {
+    let is_gone = source.is_dropped || source.is_forgotten || source.is_restored;
+    source.node == node && source.is_online && !is_gone
+}
+
+/// Gives the data folder that was restored from `backup` the songs that lie beside that file.
+pub(super) fn restore_songs(
+    backup: &Path,
+    data: &Path,
+    contents: &mut Contents,
+) -> Result<(), Failure> {
+    let songs = contents.state.songs();
+    let folders = [songs_of(backup), backup.with_file_name(SHARED_SONGS)];
+    for folder in folders.iter().filter(|it| it.is_dir()) {
+        jam_backup::link_songs(folder, data, songs.keys().copied())?;
+        let present = songs.iter().filter(|(id, _)| song_path(data, id).exists());
+        let lengths: Vec<u64> = present.map(|(_, bytes)| *bytes).collect();
+        contents.files = lengths.len();
+        contents.bytes = lengths.iter().sum();
+        contents.lacking = songs.len() - lengths.len();
+    }
+    Ok(())
+}
+
+/// In a data folder, and in a backup's folder of songs.
+fn song_path(folder: &Path, id: &ContentHash) -> PathBuf {
+    let name = id.to_string();
+    folder.join("songs").join(&name[..2]).join(&name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_readable_folder_of_the_same_machine_replaces_a_copy() {
+        let mut own = Source::default();
+        own.node = 1;
+        own.is_online = true;
+        assert!(is_readable_at(&own, 1));
+        let changes: [fn(&mut Source); 5] = [
+            |it| it.node = 2,
+            |it| it.is_online = false,
+            |it| it.is_dropped = true,
+            |it| it.is_forgotten = true,
+            |it| it.is_restored = true,
+        ];
+        for change in changes {
+            let mut source = own.clone();
+            change(&mut source);
+            assert!(!is_readable_at(&source, 1), "{source:?}");
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! The subscriptions in a backup of `jam host`. Their URLs may be passwords, so they never pass through a node.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use jam_proto::shard::Shard;
+use serde::{Deserialize, Serialize};
+
+use super::store::{Store, Subscription};
+use crate::cli::Options;
+use crate::error::Failure;
+use crate::print::output::Output;
+
+/// By the id of their account, in hex.
+#[derive(Default, Serialize, Deserialize)]
+pub(in crate::commands) struct Subscriptions(BTreeMap<String, Vec<Subscription>>);
+
+impl Subscriptions {
+    /// Those on this machine that belong to accounts of this cluster.
+    pub fn of(options: &Options, shard: &Shard) -> Result<Self, Failure> {
+        let mut all = BTreeMap::new();
+        for name in Store::names(options)? {
+            let id = hex::decode(&name).unwrap_or_default();
+            if !shard.people().iter().any(|person| person.id.to_wire() == id) {
+                continue;
+            }
+            let store = Store::named(options, &name)?;
+            let keys = store.keys()?;
+            // Every refresh reports a damaged file, and it must not stop the backup.
+            let shows: Vec<Subscription> =
+                keys.iter().filter_map(|key| store.read(key).ok().flatten()).collect();
+            if !shows.is_empty() {
+                all.insert(name, shows);
+            }
+        }
+        Ok(Self(all))
+    }
+
+    /// `None`: there are none.
+    pub fn encode(&self) -> io::Result<Option<Vec<u8>>> {
+        if self.0.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(serde_json::to_vec(self)?))
+    }
+
+    pub fn decode(bytes: &[u8]) -> io::Result<Self> {
+        // These become file names.
+        let is_name = |name: &str| !name.is_empty() && name.bytes().all(|b| b.is_ascii_hexdigit());
+        let is_valid = |all: &Self| {
+            all.0.iter().all(|(id, shows)| is_name(id) && shows.iter().all(|it| is_name(&it.key)))
+        };
+        // The parser's message could quote a URL.
+        let decoded = serde_json::from_slice::<Self>(bytes).ok().filter(is_valid);
+        decoded.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the file is damaged"))
+    }
+
+    /// Adds those that this machine lacks, and returns their number. One that it has may have a newer URL, and stays.
+    pub async fn restore(&self, options: &Options) -> Result<usize, Failure> {
+        let mut added = 0;
+        for (name, shows) in &self.0 {
+            let store = Store::named(options, name)?;
+            for show in shows {
+                let _lock = store.lock(&show.key, Output::silent()).await?;
+                if !matches!(store.read(&show.key), Ok(Some(_))) {
+                    store.write(show)?;
+                    added += 1;
+                }
+            }
+        }
+        Ok(added)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_damaged_file_names_no_path_and_shows_no_url() {
+        assert!(Subscriptions::decode(br#"{"0a": [{"key": "1b"}]}"#).is_ok());
+        for text in [r#"{"..": []}"#, r#"{"0a": [{"key": "../x"}]}"#, r#"{"0a": "https://secret"}"#]
+        {
+            let error = Subscriptions::decode(text.as_bytes()).err().expect(text);
+            assert_eq!(error.to_string(), "the file is damaged");
+        }
+    }
+}
