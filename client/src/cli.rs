@@ -39,6 +39,7 @@ pub use tls::{Server, Servers, TlsArgs};
 pub(crate) use verbs::add_items::AddItems;
 pub(crate) use verbs::any::{AnyVerb, MachinesVerb};
 pub(crate) use verbs::app_passwords::AppPasswordVerb;
+pub(crate) use verbs::backup_keys::BackupKeys;
 pub(crate) use verbs::bridge::{BridgeArgs, BridgeDeviceVerb, BridgeFlags, BridgeVerb};
 pub(crate) use verbs::downloads::{DownloadArgs, DownloadsVerb, OfflineVerb};
 pub(crate) use verbs::host::{HostArgs, OnQuit};

@@ -100,6 +100,11 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
             cluster::members::remove_machine(&typed.logged_in(), &it.machine, it.force, output)
                 .await
         }
+        AnyVerb::KeyedBackup(it) => {
+            cluster::run_with_keys(&typed.logged_in(), it.verb, &it.keys, output)
+                .boxed_local()
+                .await
+        }
         AnyVerb::Machines(verb) => cluster::run_machines(&typed.logged_in(), verb, output).await,
         AnyVerb::Offline(verb) => downloads::run(&typed.logged_in(), verb).boxed_local().await,
         AnyVerb::Core(verb) => run(typed, verb, output).await,

@@ -49,7 +49,12 @@ export type Installation = {
   host: {
     data: string;
     backup_unix: number | null;
-    second_folder?: { folder: string; copied_unix: number | null; problem: string | null } | null;
+    second_folder?: {
+      folder: string;
+      encrypt_to: string | null;
+      copied_unix: number | null;
+      problem: string | null;
+    } | null;
   } | null;
 };
 type Services = Methods & {

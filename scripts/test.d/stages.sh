@@ -41,7 +41,7 @@ prepare() {
     fuzz-targets) install python3 ;;
     unit | compute) install ffmpeg iproute2 lame python3; need_fault_tools; need_node ;;
     processes)
-        install curl dbus-bin dbus-daemon ffmpeg git iproute2 python3 xz-utils
+        install age curl dbus-bin dbus-daemon ffmpeg git iproute2 python3 xz-utils
         need_fault_tools
         need_node
         unpack_server caddy

@@ -5,6 +5,7 @@ mod aliases;
 pub(super) mod any;
 pub(super) mod app_passwords;
 mod backup;
+pub(super) mod backup_keys;
 pub(super) mod bridge;
 mod certs;
 mod cluster;

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::certs;
 use super::look::unanswered;
-use crate::cli::{ClusterVerb, MachinesVerb, Options};
+use crate::cli::{BackupKeys, ClusterVerb, MachinesVerb, Options};
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::print::output::Output;
@@ -27,6 +27,15 @@ use crate::print::text;
 pub(super) async fn run(
     options: &Options,
     verb: ClusterVerb,
+    output: Output,
+) -> Result<(), Failure> {
+    run_with_keys(options, verb, &BackupKeys::default(), output).await
+}
+
+pub(super) async fn run_with_keys(
+    options: &Options,
+    verb: ClusterVerb,
+    keys: &BackupKeys,
     output: Output,
 ) -> Result<(), Failure> {
     let options = &options.or_waiting_host();
@@ -55,8 +64,10 @@ pub(super) async fn run(
         ClusterVerb::Raise { force } => level::raise(&mut cluster.await?, force, output).await,
         ClusterVerb::Songs { lost } => songs(&mut cluster.await?, lost, output).await,
         ClusterVerb::Snapshot => snapshot(&mut cluster.await?, output).await,
-        ClusterVerb::Backup(args) => backup::run(options, args, output).await,
-        ClusterVerb::Restore { backup, data } => backup::restore(&backup, &data, output).await,
+        ClusterVerb::Backup(args) => backup::run(options, args, keys, output).await,
+        ClusterVerb::Restore { backup, data } => {
+            backup::restore(&backup, &data, keys, output).await
+        }
         ClusterVerb::Recover { data, yes } => recover::recover(options, &data, yes, output).await,
         ClusterVerb::Certs(args) => certs::run(&args, output),
     }

@@ -41,6 +41,7 @@ use crate::join::signals::EndSignals;
 
 pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failure> {
     args.validate()?;
+    second_folder::check_key(&args)?;
     let output = args.output.as_deref().map(OutputSpec::parse).transpose();
     output.map_err(|error| Failure::Usage(error.to_string()))?;
     let offered = offer::music_folder(typed, &args)?;
@@ -104,7 +105,7 @@ async fn host(
     }
     // The node has accepted the command line.
     sources.save(folder)?;
-    second_folder::configure(args, &folder.path)?;
+    second_folder::configure(local, args, &folder.path).await?;
     folder.update(|state| {
         state.is_joined |= args.join.is_some();
         state.last_run = Some(run);

@@ -26,7 +26,11 @@ export function lastBackups(reports, installation) {
       title: 'Automatic, on the same disk',
       about: `In “backups” in ${installation?.host?.data}.${advice}`,
     },
-    { unix: second?.copied_unix ?? 0, title: 'Copied to the second folder', about: `In ${second?.folder}.` },
+    {
+      unix: second?.copied_unix ?? 0,
+      title: 'Copied to the second folder',
+      about: `In ${second?.folder}, ${second?.encrypt_to ? 'encrypted' : 'not encrypted'}.`,
+    },
   ]
     .filter(({ unix }) => unix > 0)
     .sort((a, b) => b.unix - a.unix);

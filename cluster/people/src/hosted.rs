@@ -41,6 +41,8 @@ pub struct HostFolder {
 #[derive(Serialize, Deserialize)]
 struct SecondFolder {
     folder: String,
+    /// A public key.
+    encrypt_to: Option<String>,
     copied_unix: Option<i64>,
     problem: Option<String>,
 }

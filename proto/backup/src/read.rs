@@ -53,6 +53,24 @@ pub fn check(path: &Path) -> Result<Contents, BackupError> {
     read(path, |_| Ok(()))
 }
 
+/// Checks the bytes of a backup file, which `path` names.
+///
+/// # Errors
+/// The first thing that is wrong with it.
+pub fn check_from(source: impl Read, path: &Path) -> Result<Contents, BackupError> {
+    read_from(source, path, |_| Ok(()))
+}
+
+/// As [`check_from`], and gives the pieces of its songs to `take`.
+pub(crate) fn read_from(
+    source: impl Read,
+    path: &Path,
+    mut take: impl FnMut(&BackupPiece) -> Result<(), BackupError>,
+) -> Result<Contents, BackupError> {
+    let (state, has) = read_file(source, path, &mut take)?;
+    Contents::of(state, &has).complete().at(path)
+}
+
 /// Reads the state from the bytes of a backup file, which `path` names.
 ///
 /// # Errors

@@ -1,10 +1,10 @@
 //! Turns a backup into a data folder on which a node founds a new cluster.
 
-use std::io;
+use std::io::{self, Read};
 use std::path::Path;
 
 use crate::error::{At, BackupError};
-use crate::read::{Contents, read};
+use crate::read::{Contents, read, read_from};
 use crate::songs;
 use crate::write::Writer;
 
@@ -22,6 +22,16 @@ pub fn restore(backup: &Path, data: &Path) -> Result<Contents, BackupError> {
     backup.metadata().at(backup)?;
     let mut writer = seed_writer(data)?;
     let contents = read(backup, |piece| writer.add(piece))?;
+    writer.finish(contents.state)
+}
+
+/// As [`restore`], from the bytes of a backup file, which `path` names.
+///
+/// # Errors
+/// The same.
+pub fn restore_from(source: impl Read, path: &Path, data: &Path) -> Result<Contents, BackupError> {
+    let mut writer = seed_writer(data)?;
+    let contents = read_from(source, path, |piece| writer.add(piece))?;
     writer.finish(contents.state)
 }
 

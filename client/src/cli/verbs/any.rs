@@ -6,6 +6,7 @@ use clap::{ArgMatches, Command, FromArgMatches, Subcommand};
 
 use super::add_items::AddItems;
 use super::app_passwords::AppPasswordVerb;
+use super::backup_keys::KeyedBackup;
 use super::bridge::BridgeArgs;
 use super::code_login::CodeLogin;
 use super::downloads::OfflineVerb;
@@ -47,6 +48,8 @@ pub(crate) enum AnyVerb {
     RemoveMachine(RemoveMachine),
     #[command(skip)]
     CodeLogin(CodeLogin),
+    #[command(skip)]
+    KeyedBackup(KeyedBackup),
     #[command(skip)]
     AddItems(AddItems),
     #[command(flatten)]
@@ -110,7 +113,9 @@ impl AnyVerb {
         jam.mut_subcommands(|command| match command.get_name() {
             "add" => AddItems::extend(command),
             "login" => CodeLogin::extend(command),
-            "cluster" => RemoveMachine::extend(MachinesVerb::augment_subcommands(command)),
+            "cluster" => KeyedBackup::extend(RemoveMachine::extend(
+                MachinesVerb::augment_subcommands(command),
+            )),
             _ => OrderVerb::extend(command),
         })
         .mut_subcommands(aliases::extend)
@@ -126,6 +131,9 @@ impl AnyVerb {
         }
         if let Some(login) = CodeLogin::read(matches) {
             return Ok(Self::CodeLogin(login));
+        }
+        if let Some(backup) = KeyedBackup::read(matches)? {
+            return Ok(Self::KeyedBackup(backup));
         }
         if let Some(removal) = RemoveMachine::read(matches) {
             return Ok(Self::RemoveMachine(removal));
@@ -156,6 +164,7 @@ impl AnyVerb {
             Self::AppPassword { verb } => !matches!(verb, None | Some(AppPasswordVerb::List)),
             Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),
+            Self::KeyedBackup(it) => Verb::Cluster(it.verb.clone()).changes_something(),
             Self::AddItems(args) => !args.dry_run,
             Self::Order(verb) => !matches!(verb, OrderVerb::ListAll(_)),
             Self::Podcast(args) => args.changes_something(),

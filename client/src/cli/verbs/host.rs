@@ -52,6 +52,12 @@ pub(crate) struct HostArgs {
     /// Also copy the daily backups to this existing folder, on another disk; `none` stops that [default: that of the last run]
     #[arg(long, value_name = "DIR")]
     pub backup_folder: Option<PathBuf>,
+    /// Encrypt the copies in --backup-folder to this public key from `age-keygen`; `none` stops that [default: that of the last run]
+    #[arg(long, value_name = "KEY", hide_env_values = true)]
+    pub encrypt_to: Option<String>,
+    /// The file with the secret key of an encrypted backup, for --restore
+    #[arg(long, value_name = "FILE")]
+    pub identity: Option<PathBuf>,
     /// Do not ask for a music folder, or before --recover or --restore; all three count only on the command line
     #[arg(long, hide_env = true)]
     pub yes: bool,

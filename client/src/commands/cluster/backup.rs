@@ -2,6 +2,8 @@
 
 pub(in crate::commands) mod attachments;
 pub(in crate::commands) mod choice;
+mod encrypted_file;
+pub(in crate::commands) mod encryption;
 
 use std::path::Path;
 
@@ -12,8 +14,9 @@ use jam_proto::wire::v1::NoteBackupRequest;
 use jam_world::system;
 use serde_json::{Value, json};
 
+use self::encryption::{PublicKey, SecretKeys, is_encrypted};
 use super::download;
-use crate::cli::{BackupArgs, BackupPlace, BackupVerb, Options};
+use crate::cli::{BackupArgs, BackupKeys, BackupPlace, BackupVerb, Options};
 use crate::error::Failure;
 use crate::print::output::Output;
 use crate::print::text::{self, count};
@@ -21,17 +24,26 @@ use crate::print::text::{self, count};
 pub(super) async fn run(
     options: &Options,
     args: BackupArgs,
+    keys: &BackupKeys,
     output: Output,
 ) -> Result<(), Failure> {
     match (args.verb, args.to) {
-        (Some(BackupVerb::Check { backup }), _) => check(&backup, output).await,
-        (None, Some(to)) => back_up(options, &to, args.songs, output).await,
+        (Some(BackupVerb::Check { backup }), _) => {
+            check(&backup, &SecretKeys::read(keys.identity.as_deref())?, output).await
+        }
+        (None, Some(to)) => {
+            let key = PublicKey::parse(keys.encrypt_to.as_deref())?;
+            back_up(options, &to, args.songs, key.as_ref(), output).await
+        }
         (None, None) => Err(Failure::Usage("give a destination for the backup".to_owned())),
     }
 }
 
-async fn check(backup: &BackupPlace, output: Output) -> Result<(), Failure> {
+async fn check(backup: &BackupPlace, keys: &SecretKeys, output: Output) -> Result<(), Failure> {
     let (path, contents) = match backup {
+        BackupPlace::Path(path) if is_encrypted(path) => {
+            (path.clone(), jam_backup::check_from(keys.open(path)?, path)?)
+        }
         BackupPlace::Path(path) => (path.clone(), jam_backup::check(path)?),
         BackupPlace::Store(url, name) => {
             let store = BackupStore::open(url)?;
@@ -54,22 +66,31 @@ async fn back_up(
     options: &Options,
     to: &BackupPlace,
     with_songs: bool,
+    key: Option<&PublicKey>,
     output: Output,
 ) -> Result<(), Failure> {
     if let BackupPlace::Store(url, Some(_)) = to {
         return Err(Failure::Usage(format!("a store names its backups itself; write to {url}")));
     }
+    if key.is_some() {
+        encrypted_file::expect_new_file(to)?;
+    }
     let mut cluster = options.find_for_operator().await?;
     let state = download::state(&mut cluster, false).await?;
-    let (path, contents) = match to {
-        BackupPlace::Path(path) => {
+    let (path, contents) = match (to, key) {
+        (BackupPlace::Path(path), Some(key)) => {
+            let written =
+                encrypted_file::write(options, &mut cluster, state, with_songs, key, path);
+            (path.clone(), Box::pin(written).await?)
+        }
+        (BackupPlace::Path(path), None) => {
             let mut writer = Writer::open_for(path, &state)?;
             if with_songs {
                 expect_all(download::songs(options, &mut cluster, &state, &mut writer).await?)?;
             }
             (path.clone(), writer.finish(state)?)
         }
-        BackupPlace::Store(url, _) => {
+        (BackupPlace::Store(url, _), _) => {
             // The store may be a folder, and a backup holds hashes of passwords.
             system::restrict_umask();
             let store = BackupStore::open(url)?;
@@ -107,11 +128,13 @@ fn expect_all(lacking: usize) -> Result<(), Failure> {
 pub(super) async fn restore(
     backup: &BackupPlace,
     data: &Path,
+    keys: &BackupKeys,
     output: Output,
 ) -> Result<(), Failure> {
-    let choice = choice::choose(backup)?;
+    let keys = SecretKeys::read(keys.identity.as_deref())?;
+    let choice = choice::choose(backup, &keys)?;
     choice.warnings.iter().for_each(|warning| output.warn(warning));
-    show_restored(&unpack(&choice.place, data).await?, data, output);
+    show_restored(&unpack(&choice.place, data, &keys).await?, data, output);
     Ok(())
 }
 
@@ -119,9 +142,10 @@ pub(super) async fn restore(
 pub(in crate::commands) async fn unpack(
     backup: &BackupPlace,
     data: &Path,
+    keys: &SecretKeys,
 ) -> Result<Contents, Failure> {
     Ok(match backup {
-        BackupPlace::Path(path) => unpack_path(path, data)?,
+        BackupPlace::Path(path) => unpack_path(path, data, keys)?,
         BackupPlace::Store(url, name) => {
             let store = BackupStore::open(url)?;
             let name = match name {
@@ -133,9 +157,12 @@ pub(in crate::commands) async fn unpack(
     })
 }
 
-fn unpack_path(path: &Path, data: &Path) -> Result<Contents, Failure> {
-    let mut contents = jam_backup::restore(path, data)?;
-    if let Err(failure) = attachments::restore_songs(path, data, &mut contents) {
+fn unpack_path(path: &Path, data: &Path, keys: &SecretKeys) -> Result<Contents, Failure> {
+    let mut contents = match is_encrypted(path) {
+        true => jam_backup::restore_from(keys.open(path)?, path, data)?,
+        false => jam_backup::restore(path, data)?,
+    };
+    if let Err(failure) = attachments::restore_songs(path, data, keys, &mut contents) {
         // Without its seed, no node starts from the folder, and the restore can be repeated.
         let _ = std::fs::remove_file(data.join(jam_backup::SEED));
         return Err(failure);

@@ -60,7 +60,7 @@ pub(super) async fn songs_to_store(
     Ok(upload.lacking().await?.len())
 }
 
-async fn fetch(
+pub(super) async fn fetch(
     options: &Options,
     cluster: &mut ClusterConnection,
     lacking: &[(ContentHash, u64)],
@@ -109,6 +109,11 @@ fn damaged_at_node(song: &str) -> Failure {
 impl From<BackupError> for Failure {
     fn from(error: BackupError) -> Self {
         let code = match &error {
+            BackupError::File { flaw: Flaw::Io(cause), .. }
+                if cause.kind() == std::io::ErrorKind::InvalidData =>
+            {
+                ErrorCode::BackupUnusable
+            }
             BackupError::File { flaw: Flaw::Io(_) | Flaw::Store(_) | Flaw::Absent, .. }
             | BackupError::InTheWay(_)
             | BackupError::InUse(_)

@@ -16,6 +16,7 @@ use super::folder::{Folder, PASSWORD, SONGS, State, unusable};
 use super::{account, backups, banner, founder, party, prompt, swap};
 use crate::cli::{BackupPlace, HostArgs, Options, hosts};
 use crate::commands::cluster::backup::choice::{Choice, choose};
+use crate::commands::cluster::backup::encryption::SecretKeys;
 use crate::commands::cluster::backup::{self, attachments};
 use crate::commands::podcasts::Subscriptions;
 use crate::error::Failure;
@@ -27,12 +28,13 @@ pub(super) async fn run(
     from: &BackupPlace,
     path: &Path,
 ) -> Result<Folder, Failure> {
-    let Choice { place, warnings } = choose(from)?;
+    let keys = SecretKeys::read(args.identity.as_deref())?;
+    let Choice { place, warnings } = choose(from, &keys)?;
     for warning in &warnings {
         banner::notice(typed, "backup_choice", warning).await;
     }
     let folder = swap::open(path).await?;
-    let staged = stage(typed, args, &place, &folder).await;
+    let staged = stage(typed, args, &place, &keys, &folder).await;
     // What is left now is discarded by the next start.
     let what = staged.inspect_err(|_| drop(swap::finish(&folder)))?;
     let state = folder.state();
@@ -51,10 +53,11 @@ async fn stage(
     typed: &Options,
     args: &HostArgs,
     from: &BackupPlace,
+    keys: &SecretKeys,
     folder: &Folder,
 ) -> Result<String, Failure> {
     let new = swap::begin(folder)?;
-    let state = backup::unpack(from, &new).await?.state;
+    let state = backup::unpack(from, &new, keys).await?.state;
     find_host(typed, &folder.state(), &state.shard)?;
     jam_backup::link_songs(&folder.node(), &new, state.songs().into_keys())?;
     let missing = attachments::count_missing(&state, &new);
@@ -67,7 +70,7 @@ async fn stage(
         banner::notice(typed, "backup_incomplete", &text).await;
     }
     let subscriptions = match from {
-        BackupPlace::Path(file) => read_subscriptions(typed, file).await,
+        BackupPlace::Path(file) => read_subscriptions(typed, file, keys).await,
         BackupPlace::Store(..) => Subscriptions::default(),
     };
     let day = backups::day(state.head.taken_unix);
@@ -87,9 +90,9 @@ async fn stage(
 }
 
 /// The party is worth restoring without them.
-async fn read_subscriptions(typed: &Options, backup: &Path) -> Subscriptions {
+async fn read_subscriptions(typed: &Options, backup: &Path, keys: &SecretKeys) -> Subscriptions {
     let file = attachments::subscriptions_of(backup);
-    match std::fs::read(&file).and_then(|bytes| Subscriptions::decode(&bytes)) {
+    match attachments::read(&file, keys).and_then(|bytes| Subscriptions::decode(&bytes)) {
         Ok(subscriptions) => subscriptions,
         Err(error) => {
             if error.kind() != ErrorKind::NotFound {

@@ -19,6 +19,7 @@ use self::mirror::Mirror;
 use super::folder::{self, BACKUPS, unusable};
 use super::{backups, banner};
 use crate::cli::{HostArgs, Options};
+use crate::commands::cluster::backup::encryption::{PublicKey, STORE_REFUSAL};
 use crate::error::Failure;
 use crate::print::text;
 
@@ -34,22 +35,57 @@ static COPYING: Mutex<()> = Mutex::new(());
 #[serde(default)]
 struct SecondFolder {
     folder: Option<PathBuf>,
+    encrypt_to: Option<String>,
     copied_unix: Option<i64>,
     problem: Option<String>,
 }
 
-/// Saves the flags, if any were given.
-pub(super) fn configure(args: &HostArgs, data: &Path) -> Result<(), Failure> {
-    let Some(given) = &args.backup_folder else { return Ok(()) };
-    let saved = SecondFolder::read(data)?;
-    let folder = match given.as_os_str() == "none" {
-        true => None,
-        false => Some(std::path::absolute(given).map_err(|error| cannot_copy(given, error))?),
-    };
-    if folder == saved.folder {
+/// Refuses a wrong `--encrypt-to` before anything starts.
+pub(super) fn check_key(args: &HostArgs) -> Result<(), Failure> {
+    let has_store = std::env::var_os("JAM_BACKUP_STORE").is_some_and(|it| !it.is_empty());
+    match PublicKey::parse(args.encrypt_to.as_deref())? {
+        Some(_) if has_store => {
+            Err(Failure::Usage(format!("JAM_BACKUP_STORE is set, and {STORE_REFUSAL}")))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Saves the flags, if any were given. Each keeps its last value otherwise, so a new folder stays encrypted.
+pub(super) async fn configure(
+    local: &Options,
+    args: &HostArgs,
+    data: &Path,
+) -> Result<(), Failure> {
+    if args.backup_folder.is_none() && args.encrypt_to.is_none() {
         return Ok(());
     }
-    SecondFolder { folder, ..SecondFolder::default() }.write(data)
+    let saved = SecondFolder::read(data)?;
+    let folder = match &args.backup_folder {
+        None => saved.folder.clone(),
+        Some(given) if given.as_os_str() == "none" => None,
+        Some(given) => Some(std::path::absolute(given).map_err(|error| cannot_copy(given, error))?),
+    };
+    let encrypt_to =
+        args.encrypt_to.clone().or_else(|| saved.encrypt_to.clone()).filter(|it| it != "none");
+    if folder.is_none() && args.encrypt_to.is_some() && encrypt_to.is_some() {
+        let text = "No backup is encrypted yet: --encrypt-to applies to the copies in --backup-folder DIR.";
+        banner::notice(local, "unencrypted", text).await;
+    }
+    if folder == saved.folder && encrypt_to == saved.encrypt_to {
+        return Ok(());
+    }
+    if let Some(earlier) = saved.folder.filter(|_| saved.copied_unix.is_some())
+        && saved.encrypt_to.is_none()
+        && encrypt_to.is_some()
+    {
+        let text = format!(
+            "The earlier copies in {} are not encrypted. Delete their subfolders once the new copies are there.",
+            text::path(&earlier)
+        );
+        banner::notice(local, "unencrypted", &text).await;
+    }
+    SecondFolder { folder, encrypt_to, ..SecondFolder::default() }.write(data)
 }
 
 /// Copies the backups of `cluster` whenever one was `written`, and retries after a failure.
@@ -96,10 +132,16 @@ pub(super) async fn copy(data: &Path, cluster: &str) -> Result<Option<PathBuf>, 
         let Some(root) = second.folder.clone() else { return Ok(None) };
         // Several machines and clusters may share the second folder, and each deletes only in its own part.
         let machine = folder::read_state(&data)?.unwrap_or_default().name;
+        let mut name = format!("{machine}-{cluster}");
+        // A backup must not share songs that were encrypted to an earlier key.
+        if let Some(key) = &second.encrypt_to {
+            name += &format!("-{}", &blake3::hash(key.as_bytes()).to_hex()[..8]);
+        }
         let mirror = Mirror {
             from: data.join(BACKUPS),
-            to: root.join(format!("{machine}-{cluster}")),
+            to: root.join(name),
             suffix: format!("-{cluster}.jam"),
+            key: PublicKey::parse(second.encrypt_to.as_deref())?,
         };
         let outcome = mirror.update().map_err(|error| cannot_copy(&root, error));
         second.problem = outcome.as_ref().err().map(ToString::to_string);
@@ -122,7 +164,7 @@ impl SecondFolder {
         match fs::read(&file) {
             Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
                 let what = format!(
-                    "{} is damaged; delete it, and give --backup-folder again",
+                    "{} is damaged; delete it, and give --backup-folder and any --encrypt-to again",
                     text::path(&file)
                 );
                 Failure::local(what, error.into())

@@ -46,6 +46,9 @@ pub struct CommandLine {
     /// Make all renditions of every queued song, and not only those that listeners need
     #[arg(long, help_heading = "Storage options")]
     eager_renditions: bool,
+    /// Always refused, with the reason why scheduled backups can't be encrypted
+    #[arg(long, value_name = "KEY", hide = true)]
+    backup_encrypt_to: Option<String>,
     /// Stop when standard input closes, so that the node ends with the program that started it
     #[arg(long, help_heading = "Resource options")]
     pub exit_with_stdin: bool,
@@ -155,11 +158,19 @@ impl CommandLine {
             max_connections,
             songs_cache_mb,
             eager_renditions,
+            backup_encrypt_to,
             exit_with_stdin: _,
             open_access,
             music,
             oidc,
         } = self;
+        if backup_encrypt_to.is_some() {
+            return Err(ConfigError::Usage(
+                "--backup-store can't be encrypted to a key: its backups share their songs, and the leader must read them to delete \
+                 the songs that none needs. Use the store's own encryption, or schedule `jam cluster backup FILE --encrypt-to KEY`"
+                    .to_owned(),
+            ));
+        }
         let music = music.check().map_err(ConfigError::Usage)?;
         let max_connections = max_connections.map(|count| count as usize);
         max_connections.map_or(Ok(()), check_descriptors).map_err(ConfigError::Usage)?;

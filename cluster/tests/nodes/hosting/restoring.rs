@@ -1,6 +1,7 @@
 //! The automatic backups of `jam host`, and starting from one.
 
 use std::fs;
+use std::process::Command;
 
 use rustix::process::Signal;
 use serde_json::json;
@@ -66,6 +67,59 @@ async fn an_automatic_backup_brings_the_party_to_a_new_computer() {
             playing(&new).await;
         }
     }
+}
+
+/// Runs a program of Debian's package `age` in a home, and returns its output.
+fn age(home: &Home, program: &str, words: &[&str]) -> Vec<u8> {
+    let ran = Command::new(program).args(words).current_dir(home.path(".")).output().expect("age");
+    assert!(ran.status.success(), "{ran:?}");
+    ran.stdout
+}
+
+#[tokio::test]
+async fn encrypted_backups_open_with_age_and_only_with_their_key() {
+    if Command::new("age").arg("--version").output().is_err() {
+        return jam_testkit::not_run("encrypted backups", "age");
+    }
+    let [ann, new] = ["ann", "ann"].map(Home::new);
+    for file in ["right.key", "wrong.key"] {
+        age(&new, "age-keygen", &["-o", file]);
+    }
+    let public = String::from_utf8(age(&new, "age-keygen", &["-y", "right.key"])).expect("a key");
+    let encrypt = format!("--encrypt-to={}", public.trim());
+    fs::create_dir(ann.path("disk")).expect("a folder");
+    let (mut host, _) = ann.silent(&["--backup-folder=disk", &encrypt]).await;
+    ann.jam(&["add", "Music/slow-tide.opus"]);
+    let subscription = subscribe(&ann, text(&ann.jam(&["whoami"])["person"]));
+
+    let back_up = |to: &str| ann.jam(&["cluster", "backup", to, "--songs", &encrypt]);
+    let store = format!("file://{}", ann.path("disk").display());
+    assert!(text(&back_up(&store)["error"]["message"]).contains("share their songs"));
+    let file = ann.path("all.jam.age").display().to_string();
+    assert_eq!(back_up(&file)["songs"], 1);
+    assert!(text(&back_up(&file)["error"]["message"]).contains("replaces no file"));
+    let copied = ann.line(|line| line["kind"] == "backup_copied").await;
+    host.end(Signal::TERM);
+
+    age(&new, "age", &["-d", "-i", "right.key", "-o", "all.jam", &file]);
+    assert_eq!(new.jam(&["cluster", "backup", "check", "all.jam"])["files_lacking"], 0);
+    let checked = new.jam(&["cluster", "backup", "check", &file, "--identity=right.key"]);
+    assert_eq!(checked["files_lacking"], 0);
+    let song = fs::read(ann.path("Music/slow-tide.opus")).expect("a song");
+    let id = blake3::hash(&song).to_hex();
+    let stored = format!("songs/{}/{id}", &id[..2]);
+    let copy = format!("{}/shared.uploads/{stored}.age", text(&copied["folder"]));
+    assert!(age(&new, "age", &["-d", "-i", "right.key", &copy]) == song);
+
+    let restore = format!("--restore={}", ann.path("disk").display());
+    assert!(new.refusal(&[&restore]).contains("it is encrypted; give"));
+    assert!(new.refusal(&[&restore, "--identity=wrong.key"]).contains("another key"));
+    let refused = new.jam(&["cluster", "restore", &file, "--data=data", "--identity=wrong.key"]);
+    assert!(text(&refused["error"]["message"]).contains("another key"));
+    assert!(!new.path("data").exists());
+    let _host = new.silent(&[&restore, "--identity=right.key"]).await;
+    assert!(fs::read(new.path(&format!("data/node/{stored}"))).expect("the song") == song);
+    assert!(new.read(&subscription).contains(FEED));
 }
 
 #[tokio::test]

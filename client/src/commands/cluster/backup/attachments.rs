@@ -6,23 +6,46 @@
 //! NAME.uploads/     the songs, as hard links
 //! shared.uploads/   the songs of all backups in a second folder, whose disk may have no hard links
 //! ```
+//!
+//! In an encrypted second folder, the name of each file also ends in `.age`.
 
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use jam_backup::{Contents, State};
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::library::{Item, Source};
+use jam_world::system;
 
+use super::encryption::{SecretKeys, at, encrypted_name};
 use crate::error::Failure;
 
 pub(in crate::commands) const SHARED_SONGS: &str = "shared.uploads";
 
 pub(in crate::commands) fn songs_of(backup: &Path) -> PathBuf {
-    backup.with_extension("uploads")
+    plain_name(backup).with_extension("uploads")
 }
 
 pub(in crate::commands) fn subscriptions_of(backup: &Path) -> PathBuf {
-    backup.with_extension("podcasts")
+    plain_name(backup).with_extension("podcasts")
+}
+
+fn plain_name(backup: &Path) -> PathBuf {
+    match backup.extension().is_some_and(|it| it == "age") {
+        true => backup.with_extension(""),
+        false => backup.to_owned(),
+    }
+}
+
+/// The bytes of such a file, or else of its encrypted copy.
+pub(in crate::commands) fn read(file: &Path, keys: &SecretKeys) -> io::Result<Vec<u8>> {
+    if file.try_exists()? {
+        return fs::read(file);
+    }
+    let mut bytes = Vec::new();
+    keys.decrypt(&encrypted_name(file))?.read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
 
 /// The songs that the backup's node cannot copy again, with their covers and lyrics, which may have come from other files.
@@ -65,12 +88,18 @@ fn is_readable_at(source: &Source, node: u64) -> bool {
 pub(super) fn restore_songs(
     backup: &Path,
     data: &Path,
+    keys: &SecretKeys,
     contents: &mut Contents,
 ) -> Result<(), Failure> {
     let songs = contents.state.songs();
     let folders = [songs_of(backup), backup.with_file_name(SHARED_SONGS)];
     for folder in folders.iter().filter(|it| it.is_dir()) {
         jam_backup::link_songs(folder, data, songs.keys().copied())?;
+        for id in songs.keys() {
+            let source = encrypted_name(&song_path(folder, id));
+            decrypt_song(&source, &song_path(data, id), keys)
+                .map_err(|error| at(&source, error))?;
+        }
         let present = songs.iter().filter(|(id, _)| song_path(data, id).exists());
         let lengths: Vec<u64> = present.map(|(_, bytes)| *bytes).collect();
         contents.files = lengths.len();
@@ -78,6 +107,28 @@ pub(super) fn restore_songs(
         contents.lacking = songs.len() - lengths.len();
     }
     Ok(())
+}
+
+/// Leaves out a song that is missing or damaged, which must not cost the whole backup.
+fn decrypt_song(source: &Path, target: &Path, keys: &SecretKeys) -> io::Result<()> {
+    if target.exists() || !source.try_exists()? {
+        return Ok(());
+    }
+    let folder = target.parent().expect("a song is in a folder");
+    system::create_private_folder(folder)?;
+    let part = target.with_extension("part");
+    let mut file =
+        system::open_private(File::options().write(true).create(true).truncate(true), &part)?;
+    let copied = keys.decrypt(source).and_then(|mut song| io::copy(&mut song, &mut file));
+    file.sync_all()?;
+    drop(file);
+    if let Err(error) = copied {
+        fs::remove_file(&part)?;
+        return if error.kind() == ErrorKind::InvalidData { Ok(()) } else { Err(error) };
+    }
+    fs::rename(&part, target)?;
+    // The song's folder, `songs` and the data folder may each have a new entry.
+    folder.ancestors().take(3).try_for_each(system::sync_path)
 }
 
 /// In a data folder, and in a backup's folder of songs.

@@ -4,7 +4,8 @@
 //! their dates can order clusters, so the user is told of the runner-up.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use jam_backup::{BackupError, Flaw};
@@ -12,6 +13,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::BackupHead;
 
 use super::attachments::SHARED_SONGS;
+use super::encryption::{SecretKeys, is_encrypted};
 use crate::cli::BackupPlace;
 use crate::error::Failure;
 use crate::print::{dates, text};
@@ -28,23 +30,31 @@ struct Candidate {
     head: BackupHead,
 }
 
-/// A folder of backup files stands for the newest one. Anything else stands for itself.
-pub(in crate::commands) fn choose(given: &BackupPlace) -> Result<Choice, Failure> {
+/// A folder of backup files stands for the newest one. Anything else stands for itself. Fails if `keys` do not open it.
+pub(in crate::commands) fn choose(
+    given: &BackupPlace,
+    keys: &SecretKeys,
+) -> Result<Choice, Failure> {
     let warnings = match given {
         BackupPlace::Path(folder) if folder.is_dir() && !folder.join("state.jam").exists() => {
-            return newest_in(folder);
+            return newest_in(folder, keys);
         }
-        BackupPlace::Path(file) if file.is_file() => Vec::from_iter(warn_if_older(file)),
+        BackupPlace::Path(file) if file.is_file() => {
+            if is_encrypted(file) {
+                keys.open(file)?;
+            }
+            Vec::from_iter(warn_if_older(file, keys))
+        }
         _ => Vec::new(),
     };
     Ok(Choice { place: given.clone(), warnings })
 }
 
-fn newest_in(folder: &Path) -> Result<Choice, Failure> {
+fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
     let mut candidates = Vec::new();
     let mut warnings = Vec::new();
     for file in backups_in(folder) {
-        match Candidate::read(&file) {
+        match Candidate::read(&file, keys) {
             Ok(candidate) => candidates.push(candidate),
             Err(error) if is_damage(&error) => {
                 warnings.push(format!("Skipped {}.", text::clean(&error.to_string())));
@@ -73,14 +83,14 @@ fn newest_in(folder: &Path) -> Result<Choice, Failure> {
 }
 
 /// Whatever is wrong with `file` itself shows when it is restored.
-fn warn_if_older(file: &Path) -> Option<String> {
-    let given = Candidate::read(file).ok()?;
+fn warn_if_older(file: &Path, keys: &SecretKeys) -> Option<String> {
+    let given = Candidate::read(file, keys).ok()?;
     let file = std::path::absolute(file).ok()?;
     let mut folder = file.parent()?;
     if folder.join(SHARED_SONGS).is_dir() {
         folder = folder.parent()?;
     }
-    let others = backups_in(folder).into_iter().filter_map(|it| Candidate::read(&it).ok());
+    let others = backups_in(folder).into_iter().filter_map(|it| Candidate::read(&it, keys).ok());
     let newest = newest_per_cluster(others.collect()).pop()?;
     let (is_newer, whose) = match newest.head.cluster_id == given.head.cluster_id {
         true => (newest.head.index > given.head.index, ""),
@@ -122,8 +132,9 @@ fn backups_in(folder: &Path) -> Vec<PathBuf> {
     }
     files.retain(|file| {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
+        let is_backup = name.ends_with(".jam") || name.ends_with(".jam.age");
         // macOS leaves a `._NAME` beside each file on a foreign disk.
-        name.ends_with(".jam") && !name.starts_with('.') && file.is_file()
+        is_backup && !name.starts_with('.') && file.is_file()
     });
     files.sort();
     files
@@ -131,13 +142,15 @@ fn backups_in(folder: &Path) -> Vec<PathBuf> {
 
 fn is_damage(error: &BackupError) -> bool {
     let BackupError::File { flaw, .. } = error else { return false };
-    matches!(flaw, Flaw::Foreign | Flaw::Torn(_) | Flaw::Damaged(_))
+    match flaw {
+        Flaw::Io(cause) => cause.kind() == ErrorKind::InvalidData,
+        other => matches!(other, Flaw::Foreign | Flaw::Torn(_) | Flaw::Damaged(_)),
+    }
 }
 
 impl Candidate {
-    fn read(file: &Path) -> Result<Self, BackupError> {
-        let failed = |error| BackupError::File { path: file.to_owned(), flaw: Flaw::Io(error) };
-        let head = jam_backup::read_head(File::open(file).map_err(failed)?, file)?;
+    fn read(file: &Path, keys: &SecretKeys) -> Result<Self, BackupError> {
+        let head = jam_backup::read_head(keys.open(file)?, file)?;
         Ok(Self { file: file.to_owned(), head })
     }
 
@@ -162,7 +175,8 @@ mod tests {
     }
 
     fn chosen(given: &Path) -> (PathBuf, String) {
-        let choice = choose(&BackupPlace::Path(given.to_owned())).expect("a backup");
+        let choice =
+            choose(&BackupPlace::Path(given.to_owned()), &SecretKeys::default()).expect("a backup");
         let BackupPlace::Path(file) = choice.place else { panic!("it is a store") };
         (file, choice.warnings.join("\n"))
     }
@@ -191,7 +205,9 @@ mod tests {
     #[test]
     fn a_second_folder_is_searched_as_a_whole() {
         let home = tempfile::tempdir().expect("a folder");
-        assert!(choose(&BackupPlace::Path(home.path().to_owned())).is_err());
+        assert!(
+            choose(&BackupPlace::Path(home.path().to_owned()), &SecretKeys::default()).is_err()
+        );
         let files = ["a", "b"].map(|name| home.path().join(name).join("latest.jam"));
         for (cluster, file) in (1_u8..).zip(&files) {
             write(file, cluster, 1, i64::from(cluster));

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use jam_world::system;
 
 use crate::commands::cluster::backup::attachments::{SHARED_SONGS, songs_of, subscriptions_of};
+use crate::commands::cluster::backup::encryption::{PublicKey, encrypted_name};
 use crate::commands::host::backups::KEEP;
 use crate::commands::host::folder::SONGS;
 use crate::commands::host::swap::{rename, unless_missing};
@@ -22,6 +23,7 @@ pub(super) struct Mirror {
     pub to: PathBuf,
     /// How the names of this cluster's backups end.
     pub suffix: String,
+    pub key: Option<PublicKey>,
 }
 
 impl Mirror {
@@ -44,17 +46,17 @@ impl Mirror {
         let links = songs_of(&source);
         // A file with an extension is unfinished.
         for song in songs_in(&links)?.iter().filter(|it| it.extension().is_none()) {
-            let target = self.to.join(SHARED_SONGS).join(song);
+            let target = self.stored(self.to.join(SHARED_SONGS).join(song));
             if !target.try_exists()? {
                 self.copy(File::open(links.join(song))?, &target)?;
             }
             songs.insert(target);
         }
-        let target = self.to.join(name);
+        let target = self.stored(self.to.join(name));
         if !is_latest(name) && target.try_exists()? {
             return Ok(());
         }
-        let subscriptions = subscriptions_of(&self.to.join(name));
+        let subscriptions = self.stored(subscriptions_of(&target));
         match File::open(subscriptions_of(&source)) {
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 unless_missing(fs::remove_file(&subscriptions))?;
@@ -64,12 +66,23 @@ impl Mirror {
         self.copy(state, &target)
     }
 
+    /// The name that a copy has.
+    fn stored(&self, path: PathBuf) -> PathBuf {
+        if self.key.is_some() { encrypted_name(&path) } else { path }
+    }
+
     fn copy(&self, mut source: File, target: &Path) -> io::Result<()> {
         self.make_folder(target.parent().unwrap_or(&self.to))?;
         let part = self.to.join(UNFINISHED);
         let mut file =
             system::open_private(File::options().write(true).create(true).truncate(true), &part)?;
-        io::copy(&mut source, &mut file)?;
+        if let Some(key) = &self.key {
+            let mut cipher = key.encrypt(&mut file)?;
+            io::copy(&mut source, &mut cipher)?;
+            cipher.finish()?;
+        } else {
+            io::copy(&mut source, &mut file)?;
+        }
         file.sync_all()?;
         drop(file);
         rename(&part, target)
@@ -83,9 +96,9 @@ impl Mirror {
             return Ok(());
         }
         for name in copies.difference(local) {
-            let backup = self.to.join(name);
+            let backup = self.stored(self.to.join(name));
             fs::remove_file(&backup)?;
-            unless_missing(fs::remove_file(subscriptions_of(&backup)))?;
+            unless_missing(fs::remove_file(self.stored(subscriptions_of(&backup))))?;
         }
         let shared = self.to.join(SHARED_SONGS);
         let all = songs_in(&shared)?.into_iter().map(|song| shared.join(song));
@@ -111,8 +124,11 @@ fn is_latest(name: &str) -> bool {
     name.starts_with("latest-")
 }
 
+/// Their names, without `.age`.
 fn backups_in(folder: &Path, suffix: &str) -> io::Result<BTreeSet<String>> {
-    Ok(names_in(folder)?.into_iter().filter(|name| name.ends_with(suffix)).collect())
+    let names = names_in(folder)?;
+    let plain = names.iter().map(|name| name.trim_end_matches(".age"));
+    Ok(plain.filter(|name| name.ends_with(suffix)).map(str::to_owned).collect())
 }
 
 /// Relative paths, such as `songs/ab/HASH`.
@@ -146,7 +162,7 @@ mod tests {
 
     fn mirror(home: &Path) -> Mirror {
         let suffix = "-c.jam".to_owned();
-        Mirror { from: home.join("backups"), to: home.join("disk/own"), suffix }
+        Mirror { from: home.join("backups"), to: home.join("disk/own"), suffix, key: None }
     }
 
     /// A backup with subscriptions, and a song of its own.
@@ -175,6 +191,28 @@ mod tests {
             assert_eq!([read("latest-c.jam"), read("latest-c.podcasts")], [text, text]);
         }
         assert_eq!([read("1-c.jam"), read("shared.uploads/songs/ab/1")], ["daily", "daily"]);
+    }
+
+    #[test]
+    fn encrypted_copies_rotate_too_and_hold_no_plain_text() {
+        const KEY: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
+        let home = tempfile::tempdir().expect("a folder");
+        let key = PublicKey::parse(Some(KEY)).expect("a key");
+        let mirror = Mirror { key, ..mirror(home.path()) };
+        fs::create_dir(home.path().join("disk")).expect("a folder");
+        for number in 0..=KEEP {
+            back_up(&mirror, &number.to_string(), "a paid feed");
+        }
+        mirror.update().expect("copied");
+        let names = ["0-c.jam.age", "0-c.podcasts.age", "shared.uploads/songs/ab/0.age"];
+        for name in names {
+            let bytes = fs::read(mirror.to.join(name)).expect(name);
+            assert!(!String::from_utf8_lossy(&bytes).contains("a paid feed"), "{name}");
+        }
+        fs::remove_file(mirror.from.join("0-c.jam")).expect("removed");
+        mirror.update().expect("copied");
+        assert!(names.iter().all(|name| !mirror.to.join(name).exists()));
+        assert_eq!(songs_in(&mirror.to.join(SHARED_SONGS)).expect("songs").len(), KEEP);
     }
 
     #[test]

@@ -1,0 +1,199 @@
+//! Encryption in the [age](https://age-encryption.org/v1) format. The machine that makes backups needs only a public key.
+//!
+//! No error repeats a key, because a user may give the secret one by mistake.
+
+use std::fs::File;
+use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+
+use age::stream::{StreamReader, StreamWriter};
+use age::{DecryptError, Decryptor, Encryptor, Identity, IdentityFile, Recipient};
+use jam_backup::{BackupError, Flaw};
+
+use crate::error::Failure;
+use crate::print::text;
+
+pub(in crate::commands) const STORE_REFUSAL: &str = "a store can't be encrypted with --encrypt-to: its backups share their songs, and Jam must \
+     read them to delete the songs that none needs. Use the store's own encryption, or upload an encrypted backup file";
+
+const MAGIC: &[u8; 19] = b"age-encryption.org/";
+
+/// What backups are encrypted to.
+pub(in crate::commands) struct PublicKey(Box<dyn Recipient>);
+
+/// The keys of `--identity`; none without that flag.
+#[derive(Default)]
+pub(in crate::commands) struct SecretKeys(Vec<Box<dyn Identity + Send + Sync>>);
+
+/// The plain bytes of a file.
+pub(in crate::commands) enum Plaintext {
+    Unencrypted(File),
+    Decrypted(Box<StreamReader<BufReader<File>>>),
+}
+
+impl PublicKey {
+    /// Reads the value of `--encrypt-to`, which may be `none`.
+    pub fn parse(given: Option<&str>) -> Result<Option<Self>, Failure> {
+        let Some(given) = given.filter(|it| *it != "none") else { return Ok(None) };
+        if let Ok(key) = given.parse::<age::x25519::Recipient>() {
+            return Ok(Some(Self(Box::new(key))));
+        }
+        if let Ok(key) = given.parse::<age::pq::Recipient>() {
+            return Ok(Some(Self(Box::new(key))));
+        }
+        let why = "--encrypt-to takes a public key that begins with age1, as `age-keygen -y KEY_FILE` prints it";
+        Err(Failure::Usage(why.to_owned()))
+    }
+
+    /// The file is whole only after [`StreamWriter::finish`].
+    pub fn encrypt<W: Write>(&self, output: W) -> io::Result<StreamWriter<W>> {
+        let recipient: &dyn Recipient = &*self.0;
+        let encryptor = Encryptor::with_recipients(std::iter::once(recipient))
+            .map_err(|_| io::Error::other("the key of --encrypt-to can't be used"))?;
+        encryptor.wrap_output(output)
+    }
+}
+
+impl SecretKeys {
+    pub fn read(file: Option<&Path>) -> Result<Self, Failure> {
+        let Some(file) = file else { return Ok(Self::default()) };
+        if file.to_string_lossy().starts_with("AGE-SECRET-KEY-") {
+            let why = "--identity takes the file that holds the secret key, and not the key itself";
+            return Err(Failure::Usage(why.to_owned()));
+        }
+        let opened = File::open(file).map_err(|error| {
+            Failure::local(format!("can't read the key file {}", text::path(file)), error)
+        })?;
+        let parsed = IdentityFile::from_buffer(BufReader::new(opened)).ok();
+        let keys = parsed.and_then(|it| it.into_identities().ok()).filter(|it| !it.is_empty());
+        keys.map(Self).ok_or_else(|| {
+            Failure::Usage(format!(
+                "{} is not a file of secret keys; give --identity the file that `age-keygen` wrote",
+                text::path(file)
+            ))
+        })
+    }
+
+    /// Opens a backup file, whether it is encrypted or not.
+    pub fn open(&self, path: &Path) -> Result<Plaintext, BackupError> {
+        let opened = match is_encrypted(path) {
+            true => self.decrypt(path),
+            false => File::open(path).map(Plaintext::Unencrypted),
+        };
+        opened.map_err(|error| at(path, error))
+    }
+
+    /// Damage is an error of the kind [`ErrorKind::InvalidData`], here and while reading.
+    pub fn decrypt(&self, path: &Path) -> io::Result<Plaintext> {
+        let file = BufReader::new(File::open(path)?);
+        let keys = self.0.iter().map(|key| &**key as &dyn Identity);
+        let why = match Decryptor::new_buffered(file).and_then(|it| it.decrypt(keys)) {
+            Ok(reader) => return Ok(Plaintext::Decrypted(Box::new(reader))),
+            Err(DecryptError::NoMatchingKeys) if self.0.is_empty() => {
+                "it is encrypted; give the file with its secret key as --identity FILE"
+            }
+            Err(DecryptError::NoMatchingKeys) => {
+                "it is encrypted to another key; give --identity the file with that key"
+            }
+            Err(DecryptError::Io(error)) => return Err(explain(error)),
+            Err(_) => return Err(explain(ErrorKind::InvalidData.into())),
+        };
+        Err(io::Error::new(ErrorKind::PermissionDenied, why))
+    }
+}
+
+impl Read for Plaintext {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self {
+            Self::Unencrypted(file) => file.read(buffer),
+            Self::Decrypted(reader) => reader.read(buffer).map_err(explain),
+        }
+    }
+}
+
+impl Seek for Plaintext {
+    fn seek(&mut self, position: SeekFrom) -> io::Result<u64> {
+        match self {
+            Self::Unencrypted(file) => file.seek(position),
+            Self::Decrypted(reader) => reader.seek(position).map_err(explain),
+        }
+    }
+}
+
+fn explain(error: io::Error) -> io::Error {
+    match error.kind() {
+        ErrorKind::InvalidData | ErrorKind::UnexpectedEof => {
+            io::Error::new(ErrorKind::InvalidData, "it is damaged or cut off; use another backup")
+        }
+        _ => error,
+    }
+}
+
+/// It does not look into a pipe, which can be read only once.
+pub(super) fn is_encrypted(path: &Path) -> bool {
+    let mut start = [0; MAGIC.len()];
+    path.is_file()
+        && File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok()
+        && start == *MAGIC
+}
+
+/// The name of a file's encrypted copy.
+pub(in crate::commands) fn encrypted_name(path: &Path) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(".age");
+    name.into()
+}
+
+pub(super) fn at(path: &Path, error: io::Error) -> BackupError {
+    BackupError::File { path: path.to_owned(), flaw: Flaw::Io(error) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    /// The key pair of the `age` crate's own tests.
+    const PUBLIC: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
+    const SECRET: &str =
+        "AGE-SECRET-KEY-1GQ9778VQXMMJVE8SK7J6VT8UJ4HDQAJUVSFCWCM02D8GEWQ72PVQ2Y5J33";
+
+    #[test]
+    fn a_key_in_the_wrong_place_is_refused_and_not_repeated() {
+        assert!(matches!(PublicKey::parse(Some("none")), Ok(None)));
+        assert!(PublicKey::parse(Some("")).is_err());
+        let refusals =
+            [PublicKey::parse(Some(SECRET)).err(), SecretKeys::read(Some(Path::new(SECRET))).err()];
+        for refusal in refusals {
+            assert!(!refusal.expect("a refusal").to_string().contains(SECRET));
+        }
+    }
+
+    #[test]
+    fn a_file_that_is_cut_or_changed_counts_as_damaged() {
+        let home = tempfile::tempdir().expect("a folder");
+        let key_file = home.path().join("key");
+        fs::write(&key_file, format!("# a comment\n{SECRET}\n")).expect("a file");
+        let keys = SecretKeys::read(Some(key_file.as_path())).expect("a key");
+        let public = PublicKey::parse(Some(PUBLIC)).expect("valid").expect("a key");
+        // Several chunks of 64 KiB.
+        let plain = vec![7; 150_000];
+        let mut writer = public.encrypt(Vec::new()).expect("a writer");
+        writer.write_all(&plain).expect("written");
+        let whole = writer.finish().expect("finished");
+        let read = |bytes: &[u8]| -> io::Result<Vec<u8>> {
+            let file = home.path().join("backup");
+            fs::write(&file, bytes)?;
+            let mut decrypted = Vec::new();
+            keys.decrypt(&file)?.read_to_end(&mut decrypted)?;
+            Ok(decrypted)
+        };
+        assert_eq!(read(&whole).expect("intact"), plain);
+        let mut changed = whole.clone();
+        changed[100_000] ^= 1;
+        for bytes in [&changed[..], &whole[..whole.len() - 1], &whole[..30], &whole[..0]] {
+            assert_eq!(read(bytes).expect_err("damaged").kind(), ErrorKind::InvalidData);
+        }
+    }
+}
