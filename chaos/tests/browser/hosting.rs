@@ -125,6 +125,7 @@ impl Laptop {
         let mut unshare = command("unshare", &home);
         unshare.args(["--net", "sh", "-ec", &setup, "sh"]).arg(binaries()?.join("jam"));
         unshare.args(["host", "--output=none", "--json"]).args(words);
+        unshare.env("DBUS_SYSTEM_BUS_ADDRESS", "disabled:");
         File::create(home.join("out"))?;
         let mut process =
             Group(unshare.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?);

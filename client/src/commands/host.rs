@@ -26,6 +26,7 @@ mod second_folder;
 mod sources;
 mod speakers;
 mod subsonic;
+mod suspend;
 mod swap;
 mod takeover;
 mod watch;
@@ -116,6 +117,7 @@ async fn host(
         .map_err(|error| Failure::local("can't write to the state folder", error))?;
     let stop = tokio::select! {
         stop = player.run(end) => stop?,
+        never = Box::pin(suspend::run(&admin, folder)) => match never {},
         never = quorum::watch(&admin, args, folder) => match never {},
         never = backups::run(&admin, &folder.path) => match never {},
     };

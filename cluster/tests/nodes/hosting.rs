@@ -2,6 +2,7 @@
 
 pub mod host;
 mod lan;
+mod logind;
 mod machines;
 mod offer;
 mod restoring;

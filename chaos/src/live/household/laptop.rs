@@ -165,6 +165,7 @@ impl Laptop {
         command.current_dir(&self.home).stdin(Stdio::null());
         command.env("HOME", &self.home).env("USER", self.name);
         command.env("JAM_RENDITIONS", "none").env("JAM_DEADLINE", "60");
+        command.env("DBUS_SYSTEM_BUS_ADDRESS", "disabled:");
         for kind in ["DATA", "STATE", "CONFIG", "CACHE"] {
             command.env_remove(format!("XDG_{kind}_HOME"));
         }

@@ -90,7 +90,7 @@ async fn pause(local: &Options, folder: &Folder) -> Result<(), Failure> {
 }
 
 /// Somebody at a terminal waits for songs that are still being copied, since they can interrupt that.
-async fn leave(admin: &Options, ends_party: bool, is_by_hand: bool) {
+pub(super) async fn leave(admin: &Options, ends_party: bool, is_by_hand: bool) {
     loop {
         let reply = request_leave(admin, ends_party).await.unwrap_or_else(|failure| {
             let summary = format!("The votes may not have moved: {failure}");

@@ -15,7 +15,8 @@ use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::peer::v1::RebalanceReply;
 use jam_proto::wire::v1::failover_server::Failover;
 use jam_proto::wire::v1::{
-    LeaveClusterReply, LeaveClusterRequest, ShowFailoverReply, ShowFailoverRequest,
+    LeaveClusterReply, LeaveClusterRequest, ResumeMachineReply, ResumeMachineRequest,
+    ShowFailoverReply, ShowFailoverRequest,
 };
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -65,6 +66,17 @@ impl Failover for FailoverService {
         } else {
             done("The voters stay as they are.".to_owned())
         }))
+    }
+
+    async fn resume(
+        &self,
+        _: Request<ResumeMachineRequest>,
+    ) -> Result<Response<ResumeMachineReply>, Status> {
+        self.change_own(|own| {
+            own.is_away = false;
+            own.ends_party = false;
+        });
+        Ok(Response::new(ResumeMachineReply {}))
     }
 }
 

@@ -156,6 +156,8 @@ impl Home {
     pub fn command(&self) -> Command {
         let mut jam = Command::new(Path::new(env!("CARGO_BIN_EXE_jamd")).with_file_name("jam"));
         jam.env_clear().env("HOME", self.folder.path()).env("PATH", self.path("bin"));
+        // Tests must not delay the sleep of the machine that runs them.
+        jam.env("DBUS_SYSTEM_BUS_ADDRESS", "disabled:");
         jam.envs([("USER", self.user), ("JAM_DEADLINE", "30")]).current_dir(self.folder.path());
         jam
     }

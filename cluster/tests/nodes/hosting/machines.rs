@@ -8,6 +8,7 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use super::host::{Home, Host, text};
+use super::logind::Logind;
 use crate::cluster::wait;
 use crate::jam::Running;
 
@@ -39,6 +40,31 @@ async fn a_guest_whose_machine_joins_acts_as_that_machine_in_other_terminals() {
     assert_eq!(bob.jam(&["whoami"])["kind"], "guest");
     let _joined = bob.silent(&[&invite(&ann)]).await;
     assert_eq!(bob.jam(&["whoami"])["kind"], "operator");
+}
+
+#[tokio::test]
+async fn a_friend_hands_back_the_vote_before_each_sleep_and_votes_again_on_waking() {
+    let [ann, bob, cat] = ["ann", "bob", "cat"].map(Home::new);
+    let mut logind = Logind::start(&bob.path("bus.conf")).await;
+    let _host = ann.silent(&[]).await;
+    let mut on_bus = bob.host(&["--output=none", &invite(&ann)]);
+    let sleeper = bob.spawn(on_bus.env("DBUS_SYSTEM_BUS_ADDRESS", &logind.address));
+    let lock = logind.grant_lock().await;
+    let (without_logind, _) = cat.silent(&[&invite(&ann)]).await;
+    voters(&ann, 3).await;
+
+    logind.suspend(lock).await;
+    assert_eq!(bob.line(|line| line["kind"] == "votes").await["done"], true);
+    voters(&ann, 1).await;
+    logind.wake().await;
+    let lock = logind.grant_lock().await;
+    voters(&ann, 3).await;
+
+    // Both machines fall silent as soon as the lock allows it.
+    logind.suspend(lock).await;
+    [sleeper, without_logind].into_iter().for_each(Host::crash);
+    ann.jam(&["playlist", "create", "Morning"]);
+    assert!(ann.playlists().contains("Morning"));
 }
 
 #[tokio::test]

@@ -111,6 +111,7 @@ impl Lan {
             "PATH",
             format!("{}/bin:/usr/sbin:/usr/bin:/sbin:/bin", self.folder.path().display()),
         );
+        command.env("DBUS_SYSTEM_BUS_ADDRESS", "disabled:");
         // For a busy machine.
         command.envs([
             ("JAM_ELECTION_MS", "400..800"),

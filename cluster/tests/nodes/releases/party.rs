@@ -178,7 +178,7 @@ impl Party {
         format!(
             "env -C /var/lib HOME=/var/lib/{user} USER={user} PATH=\"$PWD/bin\" NO_FAKE_STAT=1 \
              LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1' FAKETIME_DONT_FAKE_MONOTONIC=1 \
-             FAKETIME={:+} {command}",
+             DBUS_SYSTEM_BUS_ADDRESS=disabled: FAKETIME={:+} {command}",
             self.clock_offset_secs
         )
     }
