@@ -37,7 +37,10 @@ use super::files;
 use super::hosted::Hosted;
 use super::limits::Limits;
 use super::passwords::Passwords;
-use super::tokens::{Grant, Payload, SigningKey, TokenError, Verified, Verifier, renewal_audience};
+use super::tokens::{
+    Grant, Payload, SigningKey, TokenError, Verified, Verifier, renewal_audience,
+    unverified_payload,
+};
 
 /// For each step at the leader. A client that waits for longer asks another node.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -138,12 +141,22 @@ impl Directory {
     pub fn verify(&self, token: &[u8]) -> Result<Verified, Denial> {
         let key_of = |node| self.group.read(|shard| shard.key_of(node));
         self.verifier.verify(token, key_of).map_err(|why| match why {
+            TokenError::Foreign if self.is_of_kept_login(token) => Denial::TokenExpired,
             TokenError::Foreign => Denial::LoggedOut,
             // Its node may have been replaced. An honest client gets another token.
             TokenError::BadSignature(said) => {
                 self.group.read(|shard| said.unless_behind(shard, Denial::TokenExpired))
             }
         })
+    }
+
+    /// Whether another cluster's token names a device that is logged in here, as after a recovery that kept the logins. That only
+    /// makes its client ask for a new token.
+    fn is_of_kept_login(&self, token: &[u8]) -> bool {
+        let own_renewals = renewal_audience(self.group.cluster_id());
+        let payload = unverified_payload(token).filter(|it| it.aud != own_renewals);
+        let Some(claims) = payload.and_then(|it| it.claims()) else { return false };
+        self.group.read(|shard| shard.people().of_device(claims.device).is_some())
     }
 
     pub fn is_admin_token(&self, token: &[u8]) -> bool {

@@ -94,6 +94,11 @@ impl Payload {
     }
 }
 
+/// What a token says, without a check of its signature.
+pub(super) fn unverified_payload(token: &[u8]) -> Option<Payload> {
+    (token.len() <= BYTES_MAX).then(|| insecure_decode_claims::<Payload>(token).ok())?
+}
+
 /// The `aud` of a cluster's renewal credentials.
 pub(super) fn renewal_audience(cluster: Id) -> Id {
     let key = blake3::derive_key("jam 2026-12-27 renewal audience", &cluster.0);

@@ -10,6 +10,8 @@ use jam_proto::people::{Actor, Denial, Kind, Person};
 
 use super::Web;
 
+const PREFIX: &str = "jam-";
+
 /// The account behind a request's access token.
 pub(super) struct Caller {
     pub person: Person,
@@ -44,11 +46,34 @@ impl Caller {
     }
 }
 
+/// A login that a recovery has kept is in the previous cluster's cookie, until this cluster has set its own.
 pub(super) fn read(web: &Web, headers: &HeaderMap) -> Option<RefreshToken> {
-    let start = format!("{}=", name(web));
+    let own = name(web);
+    if let Some((_, value)) = cookies(headers).find(|(name, _)| *name == own) {
+        return parse(value);
+    }
+    let others = cookies(headers).filter(|(name, _)| name.starts_with(PREFIX));
+    let tokens = others.filter_map(|(_, value)| parse(value));
+    let known = tokens.filter_map(|token| Some((position(web, &token)?, token)));
+    // After several recoveries, an earlier cookie has a used token, which would pass for a stolen one.
+    known.max_by_key(|(position, _)| *position).map(|(_, token)| token)
+}
+
+/// Where a token is among the last ones of its device. `None`: this cluster does not know it.
+fn position(web: &Web, token: &RefreshToken) -> Option<usize> {
+    web.accounts.directory.group.read(|shard| {
+        let device = shard.people().of_device(token.device())?.devices.get(&token.device())?;
+        device.refresh.iter().position(|hash| *hash == token.hash())
+    })
+}
+
+/// The name and the value of each cookie.
+fn cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
     let lines = headers.get_all(header::COOKIE).into_iter().filter_map(|line| line.to_str().ok());
-    let value =
-        lines.flat_map(|line| line.split(';')).find_map(|it| it.trim().strip_prefix(&start))?;
+    lines.flat_map(|line| line.split(';')).filter_map(|it| it.trim().split_once('='))
+}
+
+fn parse(value: &str) -> Option<RefreshToken> {
     RefreshToken::from_wire(&hex::decode(value).ok()?).ok()
 }
 
@@ -67,5 +92,5 @@ pub(super) fn write(web: &Web, asked: &HeaderMap, token: Option<RefreshToken>) -
 
 /// Browsers send a host's cookies to all its ports, so each cluster has a name of its own.
 fn name(web: &Web) -> String {
-    format!("jam-{}", &blake3::hash(&web.rooms.cluster_id).to_hex()[..8])
+    format!("{PREFIX}{}", &blake3::hash(&web.rooms.cluster_id).to_hex()[..8])
 }
