@@ -11,6 +11,7 @@ mod defaults;
 mod folder;
 mod founder;
 mod friends;
+mod logins;
 mod music;
 mod node;
 mod offer;
@@ -119,6 +120,7 @@ async fn host(
         stop = player.run(end) => stop?,
         never = Box::pin(suspend::run(&admin, folder)) => match never {},
         never = quorum::watch(&admin, args, folder) => match never {},
+        never = logins::record_sync_time(&admin, folder) => match never {},
         never = backups::run(&admin, &folder.path) => match never {},
     };
     // Another signal skips the rest.

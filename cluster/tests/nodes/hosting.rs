@@ -5,6 +5,7 @@ mod lan;
 mod logind;
 mod machines;
 mod offer;
+mod recovering;
 mod restoring;
 mod resuming;
 

@@ -15,12 +15,24 @@ impl Shard {
     ///
     /// # Errors
     /// If this state does not survive its own encoding, which is a bug.
-    pub fn refounded(mut self) -> Result<Self, Malformed> {
+    pub fn refounded(self) -> Result<Self, Malformed> {
+        self.refound(false)
+    }
+
+    /// As [`Self::refounded`], but guests, logins, invites and app passwords stay, also those whose revocation this state lacks.
+    #[doc(hidden)]
+    pub fn refounded_with_logins(self) -> Result<Self, Malformed> {
+        self.refound(true)
+    }
+
+    fn refound(mut self, keeps_logins: bool) -> Result<Self, Malformed> {
         // The backup may be from the moment in which a leader waited for listeners.
         if self.outage().is_some() {
             self.apply_own(Op::EndOutage(log::EndOutage::default()));
         }
-        self.forget_guests();
+        if !keeps_logins {
+            self.forget_guests();
+        }
         self.lock_machine_accounts();
         let mut wire = self.to_wire();
         (wire.sessions, wire.replacements, wire.next_node, wire.machines) = Default::default();
@@ -35,13 +47,12 @@ impl Shard {
             source.online = false;
             source.restored = true;
         }
-        for inbox in wire.playlists.iter_mut().flat_map(|lists| &mut lists.inboxes) {
-            inbox.invitations.clear();
-        }
         wire.speakers.iter_mut().for_each(|speakers| speakers.accounts.clear());
         if let Some(people) = &mut wire.people {
-            (people.invites, people.keys, people.app_passwords) = Default::default();
-            people.people.iter_mut().for_each(|person| person.devices.clear());
+            people.keys.clear();
+        }
+        if !keeps_logins {
+            end_logins(&mut wire);
         }
         Self::from_wire(&wire)
     }
@@ -67,5 +78,16 @@ impl Shard {
     pub(super) fn apply_own(&mut self, op: Op) {
         let level = levels::needed(&op).0;
         self.apply(self.epoch.term, &log::LogEntry { op: Some(op), level, ..Default::default() });
+    }
+}
+
+fn end_logins(wire: &mut log::ShardSnapshot) {
+    for inbox in wire.playlists.iter_mut().flat_map(|lists| &mut lists.inboxes) {
+        inbox.invitations.clear();
+    }
+    if let Some(people) = &mut wire.people {
+        people.invites.clear();
+        people.app_passwords.clear();
+        people.people.iter_mut().for_each(|person| person.devices.clear());
     }
 }

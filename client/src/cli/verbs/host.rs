@@ -46,6 +46,9 @@ pub(crate) struct HostArgs {
     /// Go on without machines that are gone: found a new cluster from this machine's data
     #[arg(long, hide_env = true)]
     pub recover: bool,
+    /// With --recover, keep logins, links and app passwords; only on the command line [default: ask at a terminal, else end them]
+    #[arg(long, hide_env = true)]
+    pub keep_logins: bool,
     /// Start from a backup, or from the newest one in a folder; any current data is moved aside
     #[arg(long, value_name = "FILE|DIR", hide_env = true)]
     pub restore: Option<BackupPlace>,
@@ -106,6 +109,7 @@ impl HostArgs {
         let is_typed = |id| matches.value_source(id) == Some(ValueSource::CommandLine);
         let mut args = Self::from_arg_matches(matches)?;
         (args.recover, args.yes) = (is_typed("recover"), is_typed("yes"));
+        args.keep_logins = is_typed("keep_logins");
         args.restore.take_if(|_| !is_typed("restore"));
         if (args.recover || args.restore.is_some()) && !is_typed("join") {
             args.join = None;
@@ -127,6 +131,9 @@ impl HostArgs {
         if self.backup_folder.as_ref().is_some_and(|it| it.to_string_lossy().contains("://")) {
             let why = "--backup-folder takes a folder; for an object store, run `jam cluster backup URL --songs`";
             return Err(Failure::Usage(why.to_owned()));
+        }
+        if self.keep_logins && !self.recover {
+            return Err(Failure::Usage("--keep-logins works only with --recover".to_owned()));
         }
         let modes = [self.recover, self.restore.is_some(), self.join.is_some()];
         match modes.into_iter().filter(|is_given| *is_given).count() {

@@ -29,13 +29,19 @@ pub(super) async fn confirm(options: &Options, cost: &str, is_sure: bool) -> Res
     if !stdin().is_terminal() {
         return refused(format!("{cost}\nNothing was changed; to go on, add --yes"));
     }
-    eprint!("{cost}\nGo on? [y/N] ");
+    match agrees(&format!("{cost}\nGo on?")).await {
+        true => Ok(()),
+        false => refused("nothing was changed".to_owned()),
+    }
+}
+
+/// Any answer but yes means no.
+pub(super) async fn agrees(question: &str) -> bool {
+    eprint!("{question} [y/N] ");
     let (sender, answer) = oneshot::channel();
     std::thread::spawn(move || sender.send(stdin().lines().next().and_then(Result::ok)));
-    match answer.await.ok().flatten().unwrap_or_default().trim().to_lowercase().as_str() {
-        "y" | "yes" => Ok(()),
-        _ => refused("nothing was changed".to_owned()),
-    }
+    let answer = answer.await.ok().flatten().unwrap_or_default();
+    matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")
 }
 
 pub(super) fn is_attended(options: &Options) -> bool {

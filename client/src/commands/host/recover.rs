@@ -11,6 +11,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::folder::{self, Folder};
+use super::logins::{self, Logins};
 use super::node::{self, Node};
 use super::sources::Sources;
 use super::{banner, prompt, quorum, swap, takeover};
@@ -38,7 +39,7 @@ pub(super) async fn run(
     let (folder, state) = match saved.last_run.filter(|_| system::is_locked(path)) {
         Some(running) => {
             let admin = node::admin(&node::options(typed, running.listen)?, path);
-            let state = confirmed_state(&admin, args, Duration::ZERO).await?;
+            let state = confirmed_state(&admin, args, path, Duration::ZERO).await?;
             (takeover::request(path).await?, state)
         }
         None => {
@@ -49,7 +50,10 @@ pub(super) async fn run(
     };
     let new = swap::begin(&folder)?;
     jam_backup::link_songs(&folder.node(), &new, state.songs().into_keys())?;
-    jam_backup::seed_writer(&new)?.finish(state)?;
+    let seed = jam_backup::seed_writer(&new)?.finish(state)?;
+    if seed.state.head.keeps_logins {
+        logins::copy_app_keys(&folder, &new)?;
+    }
     let kept = swap::commit(&folder, &folder.state())?;
     let text = format!(
         "This machine now runs the party alone. `jam cluster invite` lets the others join again.{}",
@@ -76,7 +80,7 @@ async fn from_stopped_node(
     let admin = node::admin(&node::options(typed, node.listen)?, &folder.path);
     let asking = async {
         quorum::first_answer(&admin, &folder.path).await;
-        confirmed_state(&admin, args, SEARCH_TIME).await
+        confirmed_state(&admin, args, &folder.path, SEARCH_TIME).await
     };
     let state = tokio::select! {
         state = asking => state,
@@ -89,15 +93,21 @@ async fn from_stopped_node(
 async fn confirmed_state(
     admin: &Options,
     args: &HostArgs,
+    data: &Path,
     search_time: Duration,
 ) -> Result<jam_backup::State, Failure> {
-    let (state, cost) = without_quorum(admin, search_time).await?;
+    let (mut state, losses) = without_quorum(admin, search_time).await?;
+    let synced_unix = logins::sync_time(data, &state.head.cluster_id);
+    let choice = Logins::of(args);
+    let cost = format!("{losses}\n  {}", choice.cost(synced_unix));
     prompt::confirm(admin, &cost, args.yes).await?;
-    match args.yes {
-        true => Ok(state),
-        // The others may have returned while the question was open.
-        false => Ok(without_quorum(admin, Duration::ZERO).await?.0),
+    let keeps_logins = choice.decide(synced_unix).await;
+    if !args.yes {
+        // The others may have returned while the questions were open.
+        state = without_quorum(admin, Duration::ZERO).await?.0;
     }
+    state.head.keeps_logins = keeps_logins;
+    Ok(state)
 }
 
 /// All that the node has, and what a recovery from it may lose.
@@ -131,9 +141,7 @@ fn cost(missing: &[String], songs_missing: usize) -> String {
     let mut text = format!(
         "Recovery founds a new cluster from this machine's accounts, rooms and playlists, without {}.\n  \
          - Changes that never reached this machine are lost, and it can't know whether there are any. Starting the other machines \
-         instead loses nothing.\n  \
-         - Other devices must log in again. Guests need the new link, apps new passwords, and machines new tokens.\n  \
-         - Guests lose their names in the queue, the history and the recap.",
+         instead loses nothing.",
         missing.join(" and ")
     );
     text += "\n  - The accounts that came with other machines are locked until those join again.";

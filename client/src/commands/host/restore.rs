@@ -145,6 +145,9 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
         if let Some(room) = room {
             (state.room, state.is_room_ready) = (room.code().to_string(), true);
         }
+        if head.keeps_logins && state.room == before.room {
+            state.invite = before.invite;
+        }
     })
 }
 

@@ -104,6 +104,7 @@ async fn the_printed_command_recovers_from_crashed_friends_who_then_join_again()
     let (_recovered, second) = ann.start(ann.command().args(printed).arg("--yes")).await;
     assert!(host.wait().success());
     assert_eq!([&second["room"], &second["servers"]], [&first["room"], &first["servers"]]);
+    assert_ne!(second["link"], first["link"], "a script ends the logins and links");
     assert!(ann.playlists().contains("Road"));
     assert!(ann.path("data/old-1/node/raft").exists());
     assert!(ann.notice("locked_accounts").await.contains("bob, cat"));

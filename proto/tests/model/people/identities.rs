@@ -84,3 +84,14 @@ fn an_identity_waits_for_its_feature_level() {
     let outcome = cluster_at(FeatureLevel::HOUSEHOLD).apply(Op::People(Box::new(link)));
     assert_eq!(outcome, Outcome::Nothing);
 }
+
+#[test]
+fn a_recovery_keeps_logins_and_guests_only_on_request() {
+    let shard = cluster_at(FeatureLevel::DAILY).shard;
+    let kept = shard.clone().refounded_with_logins().expect("a state");
+    let ended = shard.refounded().expect("a state");
+    for device in [BOB, GUEST].map(|number| DeviceId([number; 16])) {
+        assert!(kept.people().of_device(device).is_some());
+        assert!(ended.people().of_device(device).is_none());
+    }
+}

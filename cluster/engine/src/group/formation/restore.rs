@@ -78,7 +78,11 @@ impl Local {
             let from = hex::encode(&state.head.cluster_id);
             let index = state.head.index;
             tracing::info!(from, index, "bootstrapping a new cluster from a backup");
-            let shard = state.shard.refounded().map_err(io::Error::other)?;
+            let refounded = match state.head.keeps_logins {
+                true => state.shard.refounded_with_logins(),
+                false => state.shard.refounded(),
+            };
+            let shard = refounded.map_err(io::Error::other)?;
             Ok(Bytes::from(shard.to_wire().encode_to_vec()))
         };
         let state = self.world.try_blocking(read).await;
