@@ -12,6 +12,7 @@ mod features;
 pub(crate) mod levels;
 mod library;
 mod lifetimes;
+mod lineage;
 mod lost;
 mod machine_accounts;
 mod machines;
@@ -107,6 +108,8 @@ pub struct Shard {
     next_node: u64,
     /// The record of each machine, by place.
     machines: OrdMap<u64, log::Machine>,
+    /// `None`: no recovery or restore founded this cluster.
+    lineage: Option<log::Lineage>,
 }
 
 /// What one log entry did.

@@ -48,6 +48,7 @@ impl Shard {
                 .map(|(&place, &node)| log::Replacement { place, node })
                 .collect(),
             next_node: self.next_node,
+            lineage: self.lineage.clone(),
             machines: self.machines.values().cloned().collect(),
             unused: self
                 .uses
@@ -80,6 +81,7 @@ impl Shard {
             epoch: snapshot.epoch.unwrap_or_default(),
             succession: snapshot.succession.as_ref().map(Succession::from_wire).unwrap_or_default(),
             next_node: snapshot.next_node,
+            lineage: snapshot.lineage.clone(),
             ..Self::default()
         };
         if let Some(people) =

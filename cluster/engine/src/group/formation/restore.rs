@@ -72,9 +72,11 @@ impl Local {
         }
         let disk = self.world.disk.clone();
         let path = self.seed_path();
+        let now_unix = self.world.clock.unix_secs();
         let read = move || {
             let file = BufReader::new(Cursor::new(disk.open(&path, Open::Read)?));
-            let state = read_state(file, &path).map_err(io::Error::other)?;
+            let mut state = read_state(file, &path).map_err(io::Error::other)?;
+            state.shard.descend_from(&state.head.cluster_id, now_unix);
             let from = hex::encode(&state.head.cluster_id);
             let index = state.head.index;
             tracing::info!(from, index, "bootstrapping a new cluster from a backup");
