@@ -158,6 +158,7 @@ async fn run_until(
     let mut tasks = JoinSet::new();
     if let Some(node) = managed {
         (parts.setup, parts.machine) = (node.setup.clone(), Some(node.machine()));
+        tasks.spawn(node.probe_for_split(group.clone()));
         tasks.spawn(node.run(group.clone(), parts.certificates.clone(), advertised));
     }
     let mirror = tokio::select! {

@@ -6,4 +6,5 @@ pub mod formation;
 pub mod forward;
 pub mod leader_changes;
 pub mod shard;
+pub mod split;
 pub mod unique;

@@ -3,6 +3,7 @@
 
 mod neighbors;
 mod rejoin;
+mod split_probe;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -19,6 +20,7 @@ use jam_api::services::enrollment::issuer::{Issuer, LIFETIME};
 use jam_certs::Pair;
 use jam_engine::disk::identity::{FolderError, LOCK};
 use jam_engine::group::shard::Group;
+use jam_engine::group::split;
 use jam_engine::group::unique::evidence::Unfit;
 use jam_engine::raft::addresses::Addresses;
 use jam_engine::task::poll;
@@ -107,6 +109,11 @@ impl ManagedNode {
         Ok(())
     }
 
+    /// Looks for a recovered or restored copy of this cluster, for as long as the node runs.
+    pub fn probe_for_split(&self, group: Group) -> impl Future<Output = ()> + use<> {
+        split_probe::run(self.world.clone(), group)
+    }
+
     /// Runs for as long as the node does.
     pub async fn run(
         mut self,
@@ -141,7 +148,12 @@ impl ManagedNode {
     fn collect_hints(&self, group: &Group, neighbors: &mut Neighbors) {
         let (ca, has_leader) = (&self.file.ca_fingerprint, group.contact().is_live());
         let own = self.settings.lan_address(self.peer_listen);
-        let found = own.map(|own| neighbors.poll(ca, own, has_leader)).unwrap_or_default();
+        let claim = split::own_claim(group);
+        // Only a founder takes calls from other clusters.
+        let is_announced = claim.founded_unix > 0 && matches!(self.setup, Setup::Founder(_));
+        let family = is_announced.then_some(claim.family.as_str());
+        let found = own.map(|own| neighbors.poll(ca, family, own, has_leader)).unwrap_or_default();
+        group.address_hints().lock().copies = neighbors.of_family(&claim.family);
         let founder = self.settings.token.iter().map(|token| token.founder.to_string());
         group.address_hints().lock().hints = founder.chain(found).collect();
     }

@@ -53,6 +53,7 @@ impl Cluster for FakeNode {
             is_level_held: false,
             answered_by: 1,
             nodes,
+            ..Default::default()
         };
         Ok(Response::new(reply))
     }

@@ -7,11 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::group::split;
 use jam_engine::net::peers::{self, is_forwarded};
+use jam_engine::net::prefix::RemoteAddress;
 use jam_proto::limits::PLACE_MAX;
 use jam_proto::shard::{Shard, VACANT};
 use jam_proto::wire::peer::v1::enrollment_server::Enrollment;
-use jam_proto::wire::peer::v1::{EnrollReply, EnrollRequest, EnrolledPeer};
+use jam_proto::wire::peer::v1::{EnrollReply, EnrollRequest, EnrolledPeer, LineageClaim};
 use jam_proto::wire::v1::cluster_server::Cluster;
 use jam_proto::wire::v1::machines_client::MachinesClient;
 use jam_proto::wire::v1::machines_server::Machines;
@@ -98,6 +100,17 @@ impl Enrollment for EnrollmentService {
             return Err(invalid("this node is not the founder of a cluster"));
         };
         uncancelled(self.clone().certify(issuer, request.into_inner())).await.map(Response::new)
+    }
+
+    async fn compare_lineage(
+        &self,
+        request: Request<LineageClaim>,
+    ) -> Result<Response<LineageClaim>, Status> {
+        let group = &self.cluster.group;
+        let caller = RemoteAddress::of(request.extensions());
+        let host = caller.map(|it| it.ip().to_canonical().to_string());
+        let is_split = host.is_some_and(|host| split::note(group, request.get_ref(), &host, None));
+        Ok(Response::new(if is_split { split::own_claim(group) } else { LineageClaim::default() }))
     }
 }
 

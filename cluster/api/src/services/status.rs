@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use jam_engine::group::forward::Asked;
 use jam_engine::group::shard::Member;
+use jam_engine::group::split;
 use jam_proto::place;
 use jam_proto::wire::v1::{ClusterStatusReply, NodeStatus};
 
@@ -49,6 +50,7 @@ impl ClusterService {
             is_drained: member.id == status.id
                 && (*self.group.drained().borrow() || self.group.is_outdated()),
         });
+        let split = split::warning(&self.group);
         ClusterStatusReply {
             cluster_id: self.cluster_id.clone(),
             leader: leader.unwrap_or(0),
@@ -56,6 +58,8 @@ impl ClusterService {
             epoch: self.group.read(|shard| shard.epoch().epoch),
             level: self.group.read(|shard| shard.level().0),
             is_level_held: self.group.read(|shard| shard.is_level_held()),
+            split_warning: split.text,
+            is_replaced: split.is_replaced,
             answered_by: status.id,
             nodes: nodes.collect(),
         }
@@ -104,6 +108,10 @@ fn merge(
         }
         own.epoch = own.epoch.max(answer.epoch);
         own.level = own.level.max(answer.level);
+        if own.split_warning.is_empty() || (answer.is_replaced && !own.is_replaced) {
+            own.split_warning = answer.split_warning;
+            own.is_replaced = answer.is_replaced;
+        }
     }
     // A leader that is known to be gone leads nobody, nor does one that says so itself: what is left is an election.
     let is_gone = own.nodes.iter().any(|node| node.id == own.leader && !node.alive);
@@ -159,6 +167,19 @@ mod tests {
             nodes: nodes.collect(),
             ..Default::default()
         }
+    }
+
+    #[test]
+    fn a_split_that_one_member_has_noticed_is_in_the_status_of_all() {
+        let noticed = ClusterStatusReply {
+            split_warning: "Split.".to_owned(),
+            is_replaced: true,
+            ..answer(2, 2, 1, 0)
+        };
+        let answers = vec![Some(noticed), Some(answer(3, 2, 1, 0))];
+        let merged = merge(answer(1, 2, 1, 0), &[member(2), member(3)], answers);
+        assert_eq!(merged.split_warning, "Split.");
+        assert!(merged.is_replaced);
     }
 
     #[test]

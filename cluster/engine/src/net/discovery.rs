@@ -10,6 +10,8 @@ use mdns_sd::{IfKind, Receiver, ServiceDaemon, ServiceEvent, ServiceInfo};
 const SERVICE: &str = "_jam-node._tcp.local.";
 /// The number of most recent announcements that are kept.
 const FOUND_MAX: usize = 32;
+/// The TXT key under which the founder of a recovered or restored cluster announces its family.
+const FAMILY_KEY: &str = "family";
 
 /// Announces and browses on the interface of one address, until it is dropped.
 pub struct Discovery {
@@ -20,41 +22,70 @@ pub struct Discovery {
     own: SocketAddr,
     subnet: Option<IpNet>,
     found: VecDeque<SocketAddr>,
+    /// Nodes of other clusters that have announced a family.
+    others: VecDeque<(SocketAddr, String)>,
 }
 
 impl Discovery {
-    pub fn start(ca_fingerprint: &str, own: SocketAddr) -> mdns_sd::Result<Self> {
+    pub fn start(
+        ca_fingerprint: &str,
+        own: SocketAddr,
+        family: Option<&str>,
+    ) -> mdns_sd::Result<Self> {
         let prefix = format!("jam-{}-", &blake3::hash(ca_fingerprint.as_bytes()).to_hex()[..12]);
         // A new name each time, so that no cache has an old address for it.
         let name = format!("{prefix}{:08x}", rand::random::<u32>());
         let host = format!("{name}.local.");
-        let text = [("txtvers", "1")];
+        let mut text = vec![("txtvers", "1")];
+        text.extend(family.map(|family| (FAMILY_KEY, family)));
         let service = ServiceInfo::new(SERVICE, &name, &host, own.ip(), own.port(), &text[..])?;
         let daemon = ServiceDaemon::new()?;
         daemon.disable_interface(IfKind::All)?;
         daemon.enable_interface(IfKind::Addr(own.ip()))?;
         daemon.register(service)?;
         let events = daemon.browse(SERVICE)?;
-        Ok(Self { daemon, events, prefix, own, subnet: subnet(own.ip()), found: VecDeque::new() })
+        Ok(Self {
+            daemon,
+            events,
+            prefix,
+            own,
+            subnet: subnet(own.ip()),
+            found: VecDeque::new(),
+            others: VecDeque::new(),
+        })
     }
 
     /// The addresses in this machine's subnet that were announced for this cluster.
     pub fn found(&mut self) -> Vec<String> {
         for event in self.events.try_iter() {
             let ServiceEvent::ServiceResolved(service) = event else { continue };
-            for ip in
-                service.addresses.iter().filter(|_| service.fullname.starts_with(&self.prefix))
-            {
+            for ip in &service.addresses {
                 let address = SocketAddr::new(ip.to_ip_addr(), service.port);
-                if address != self.own && self.subnet.is_some_and(|it| it.contains(&address.ip())) {
-                    self.found.retain(|it| *it != address);
-                    self.found.push_front(address);
-                    self.found.truncate(FOUND_MAX);
+                if address == self.own || !self.subnet.is_some_and(|it| it.contains(&address.ip()))
+                {
+                    continue;
+                }
+                if service.fullname.starts_with(&self.prefix) {
+                    remember(&mut self.found, address);
+                } else if let Some(family) = service.get_property_val_str(FAMILY_KEY) {
+                    remember(&mut self.others, (address, family.to_owned()));
                 }
             }
         }
         self.found.iter().map(SocketAddr::to_string).collect()
     }
+
+    /// The addresses that other clusters had announced with this family by the last call of [`Self::found`].
+    pub fn of_family(&self, family: &str) -> Vec<String> {
+        let related = self.others.iter().filter(|(_, announced)| announced == family);
+        related.map(|(address, _)| address.to_string()).collect()
+    }
+}
+
+fn remember<T: PartialEq>(recent: &mut VecDeque<T>, item: T) {
+    recent.retain(|it| *it != item);
+    recent.push_front(item);
+    recent.truncate(FOUND_MAX);
 }
 
 impl Drop for Discovery {

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use crate::group::split::Sightings;
+
 /// Addresses that were learned outside the log. They are kept in memory only.
 #[derive(Debug, Default)]
 pub struct AddressHints(Mutex<Known>);
@@ -15,6 +17,10 @@ pub struct Known {
     pub hints: BTreeSet<String>,
     /// By `--id`, the address that a caller with that node's certificate claimed to have.
     pub claims: BTreeMap<u64, String>,
+    /// Addresses from mDNS at which a recovered or restored copy of this cluster may run.
+    pub copies: Vec<String>,
+    /// Where such a copy, or the cluster that this one was made from, was met.
+    pub(crate) sightings: Sightings,
 }
 
 impl AddressHints {

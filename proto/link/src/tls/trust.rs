@@ -71,6 +71,30 @@ impl Trust {
         config.alpn_protocols = vec![HTTP_2.to_vec()];
         Ok(config)
     }
+
+    /// Accepts any certificate. Only for a call that reveals no secret, and whose answer is not trusted.
+    #[doc(hidden)]
+    pub fn unverified_config(clock: Arc<dyn Clock>) -> Result<ClientConfig, NoTrust> {
+        let versions = ClientConfig::builder_with_details(provider(), Arc::new(TimeOfDay(clock)))
+            .with_safe_default_protocol_versions()?;
+        let verifier = Arc::new(ServerJudge::new(AnyCertificate));
+        Ok(versions.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth())
+    }
+}
+
+#[derive(Debug)]
+struct AnyCertificate;
+
+impl Rule for AnyCertificate {
+    fn judge(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: UnixTime,
+    ) -> Result<(), Error> {
+        Ok(())
+    }
 }
 
 /// One certificate is known. What shows it as its own is right, whatever it is called; what has one that it signed must have the
