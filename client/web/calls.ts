@@ -58,7 +58,7 @@ export type Installation = {
   } | null;
 };
 type Services = Methods & {
-  'Cluster/Status': Call<Empty, { nodes: NodeStatus[] }>;
+  'Cluster/Status': Call<Empty, { nodes: NodeStatus[]; split_warning?: string }>;
   'Failover/Show': Call<Empty, { machines: MachineStatus[]; overview: string[]; has_quorum: boolean }>;
   'Cluster/Inspect': Call<Empty, { reports: NodeReport[] }>;
 };

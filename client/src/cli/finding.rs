@@ -1,6 +1,7 @@
 //! Finding a node, as the flags say.
 
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use jam_link::Address;
@@ -11,9 +12,13 @@ use super::Options;
 use crate::error::Failure;
 use crate::net::connection::{ClusterConnection, Credential, Dialer, Settles, from_loopback};
 use crate::net::met_by_tls::MetByTls;
+use crate::print::text;
 
 /// So long nobody wonders what a command is waiting for.
 const SILENT_FOR: Duration = Duration::from_millis(800);
+
+/// A command may connect several times, and warns once.
+static IS_SPLIT_REPORTED: AtomicBool = AtomicBool::new(false);
 
 impl Options {
     /// How to open connections.
@@ -30,7 +35,17 @@ impl Options {
 
     /// Finds a node to talk to: the leader, if it can be reached. Whoever waits for that is told what is tried.
     pub async fn find(&self) -> Result<ClusterConnection, Failure> {
-        self.settle(self.servers_and_members()?, Settles::OnLeader).await
+        let found = self.settle(self.servers_and_members()?, Settles::OnLeader).await?;
+        let status = found.status();
+        if status.is_replaced && !self.quiet && !IS_SPLIT_REPORTED.swap(true, Ordering::Relaxed) {
+            self.output().warn(&format!("! {}", text::clean(&status.split_warning)));
+        }
+        Ok(found)
+    }
+
+    /// For a command that reports a split in its own display.
+    pub(crate) fn omit_split_warning() {
+        IS_SPLIT_REPORTED.store(true, Ordering::Relaxed);
     }
 
     /// As [`Self::find`], for what operators do: where they have a port of their own (`jamd --admin-listen`), only `--servers` says which.

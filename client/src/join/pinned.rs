@@ -21,6 +21,9 @@ static PINNED: Mutex<Option<Pinned>> = Mutex::new(None);
 /// Stays beside the code until it is replaced.
 static STATUS: Mutex<Option<String>> = Mutex::new(None);
 
+/// Stays above the caption until it is withdrawn.
+static WARNING: Mutex<Option<String>> = Mutex::new(None);
+
 struct Pinned {
     code: Vec<String>,
     caption: String,
@@ -42,6 +45,10 @@ pub(crate) fn add_notice(notice: &str) {
 
 pub(crate) fn set_status(status: &str) {
     *STATUS.lock().unwrap_or_else(PoisonError::into_inner) = Some(status.to_owned());
+}
+
+pub(crate) fn set_warning(warning: Option<String>) {
+    *WARNING.lock().unwrap_or_else(PoisonError::into_inner) = warning;
 }
 
 /// What to draw above so many other rows.
@@ -76,7 +83,9 @@ impl Pinned {
         let mut beside = Vec::<String>::new();
         let newest_first = self.notices.iter().rev().map(|(_, notice)| notice);
         let status = STATUS.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        for paragraph in std::iter::once(&self.caption).chain(&status).chain(newest_first) {
+        let warning = WARNING.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let standing = warning.iter().chain([&self.caption]).chain(&status);
+        for paragraph in standing.chain(newest_first) {
             beside.push(String::new());
             beside.extend(paragraph.lines().flat_map(|line| text::wrap(line, width)));
         }

@@ -28,6 +28,9 @@ import { lazy } from './lazy.js';
 import { isExpanded, playerBar, queueContent } from './player/player.js';
 import { activity, notices, stepLabel } from './room/status.js';
 
+/** Each status makes a node ask all the others. */
+const SPLIT_POLL_MS = 30_000;
+
 const wide = matchMedia('(min-width: 1180px)');
 wide.onchange = changed;
 
@@ -152,7 +155,7 @@ function header() {
     listen.hidden =
       !visit.state || !(wasListening || sound.state === 'blocked' || isMissingOut || sound.speaker?.needsTap);
   });
-  notices.append(trouble, listen);
+  notices.append(trouble, splitWarning(), listen);
   const back = iconButton('left', 'Back', () => history.back());
   watch(undefined, () => {
     back.hidden = !/^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode|people)\/|^\/lyrics/.test(
@@ -160,6 +163,21 @@ function header() {
     );
   });
   return h('header', '', h('div', 'bar', back, roomTitle(), actions), notices);
+}
+
+/** Says that a recovery has left two clusters with this party. Guests cannot act on it, and may be many. */
+function splitWarning() {
+  const warning = h('p', { id: 'split', className: 'notice problem', role: 'status' });
+  let dueMs = 0;
+  watch(undefined, async () => {
+    if (!hasAccount() || offline.isOn) return write(warning, '');
+    if (performance.now() < dueMs) return;
+    dueMs = performance.now() + SPLIT_POLL_MS;
+    // The notice above it reports nodes that do not answer.
+    const status = await rpc('Cluster/Status').catch(() => null);
+    if (status) write(warning, status.split_warning ?? '');
+  });
+  return warning;
 }
 
 function queuePanel() {

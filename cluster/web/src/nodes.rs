@@ -40,7 +40,7 @@ async fn status(
     let nodes = status.nodes.iter().map(|it| {
         json!({"id": it.place, "address": it.address, "role": it.role, "alive": it.alive, "is_drained": it.is_drained, "is_edge": place::is_edge(it.id)})
     });
-    Ok(respond(&json!({"nodes": Value::from_iter(nodes)})))
+    Ok(respond(&json!({"nodes": Value::from_iter(nodes), "split_warning": status.split_warning})))
 }
 
 async fn inspect(

@@ -38,6 +38,8 @@ enum Kind {
     CertificateExpired,
     StoreFails,
     DiskFull,
+    /// No error, because nothing proves it.
+    Split,
     DiskSilent,
     SongsLost,
     SongsMissing,
@@ -184,6 +186,10 @@ fn judge_quorum(survey: &Survey, found: &mut Findings) {
 }
 
 fn judge_cluster(survey: &Survey, found: &mut Findings) {
+    if !survey.status.split_warning.is_empty() {
+        let advice = text::clean(&survey.status.split_warning);
+        found.add(Kind::Split, "Two clusters seem to run this party.", advice);
+    }
     let reports = || survey.reports.iter();
     let lost = reports().max_by_key(|report| report.applied).map_or(0, |report| report.songs_lost);
     if lost > 0 {

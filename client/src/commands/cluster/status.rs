@@ -40,6 +40,8 @@ pub(super) async fn status(cluster: &mut ClusterConnection, output: Output) -> R
     let mut lines = vec![headline(&survey), table(&survey)];
     let failover = survey.failover.iter().filter(|_| survey.has_names());
     lines.extend(failover.flat_map(|it| &it.overview).map(|line| text::clean(line)));
+    let split = Some(&survey.status.split_warning).filter(|it| !it.is_empty());
+    lines.extend(split.map(|warning| text::clean(warning)));
     output.show(|| status_json(&survey), || lines.join("\n"));
     Ok(())
 }
@@ -114,7 +116,7 @@ fn status_json(survey: &Survey) -> Value {
     let (status, members) = (&survey.status, survey.members());
     // In the order of node ids, as scripts know it.
     let listed = status.nodes.iter().filter_map(|node| members.iter().find(|it| it.node == node));
-    json!({
+    let mut object = json!({
         "cluster": hex::encode(&status.cluster_id),
         "leader": (status.leader != 0).then(|| survey.place_of(status.leader)),
         "term": status.term,
@@ -122,7 +124,11 @@ fn status_json(survey: &Survey) -> Value {
         "level": status.level,
         "answered_by": survey.place_of(status.answered_by),
         "nodes": listed.map(member_json).collect::<Vec<_>>(),
-    })
+    });
+    if !status.split_warning.is_empty() {
+        object["split"] = json!({"message": status.split_warning, "replaced": status.is_replaced});
+    }
+    object
 }
 
 /// Nodes report an edge as a learner, because older clients count every other role as a voter.

@@ -1,5 +1,7 @@
 //! Says whether the party has a quorum, and whether it would survive the loss of this machine.
 
+mod split;
+
 use std::convert::Infallible;
 use std::path::Path;
 use std::time::Duration;
@@ -9,12 +11,14 @@ use jam_proto::wire::v1::{ClusterStatusReply, ShowFailoverReply, ShowFailoverReq
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use self::split::SplitReporter;
 use super::folder::Folder;
 use super::{banner, defaults, node, rejoin};
 use crate::cli::{HostArgs, Options, hosts};
 use crate::commands::people::invites;
 use crate::error::Failure;
 use crate::join::pinned;
+use crate::net::connection::ClusterConnection;
 use crate::print::text;
 
 const FAST_POLL: Duration = Duration::from_millis(25);
@@ -80,7 +84,10 @@ pub(super) async fn explain_delay(admin: &Options, data: &Path) -> Infallible {
 }
 
 pub(super) async fn show(admin: &Options) -> Result<ShowFailoverReply, Failure> {
-    let mut cluster = admin.find_for_operator().await?;
+    show_at(admin.find_for_operator().await?).await
+}
+
+async fn show_at(mut cluster: ClusterConnection) -> Result<ShowFailoverReply, Failure> {
     cluster
         .ask("the machines", async |node, _| node.failover().show(ShowFailoverRequest {}).await)
         .await
@@ -95,8 +102,13 @@ pub(super) fn missing(reply: &ShowFailoverReply) -> Option<Vec<String>> {
 
 pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> Infallible {
     let (mut reported, mut differs_since) = (None, None);
+    let mut split = SplitReporter::start();
     loop {
-        let reply = show(admin).await.ok();
+        let mut reply = None;
+        if let Ok(cluster) = admin.find_for_operator().await {
+            split.update(admin, cluster.status()).await;
+            reply = show_at(cluster).await.ok();
+        }
         let is_alone = reply.as_ref().is_some_and(|it| it.machines.len() == 1);
         if let Some(now) = reply.as_ref().and_then(condition) {
             mark_waiting(admin, folder, matches!(now, Condition::NoQuorum { .. }));

@@ -111,6 +111,12 @@ async fn the_printed_command_recovers_from_crashed_friends_who_then_join_again()
 
     let _of_the_old_cluster = cat.spawn(&mut cat.host(&["--output=none"]));
     cat.notice("no_quorum").await;
+    for (home, is_replaced) in [(&cat, true), (&ann, false)] {
+        let warning = home.line(|line| line["kind"] == "split").await;
+        assert_eq!(warning["replaced"], is_replaced);
+        assert!(text(&warning["message"]).contains("`jam host --join TOKEN`"), "{warning}");
+        assert_eq!(home.jam(&["cluster", "status"])["split"]["replaced"], is_replaced);
+    }
     let token = invite(&ann);
     let secret_at = token.rfind('_').expect("a token") + 65;
     let mut mistyped = token.clone();

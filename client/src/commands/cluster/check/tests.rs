@@ -36,6 +36,13 @@ fn stop(survey: &mut Survey, id: u64) {
 }
 
 #[test]
+fn a_split_is_only_a_warning() {
+    let split = found(|survey| survey.status.split_warning = "Split.".to_owned());
+    assert_eq!(split, [(Kind::Split, None)]);
+    assert!(!Kind::Split.is_error());
+}
+
+#[test]
 fn the_clock_of_a_distant_node_is_held_to_its_own_limit() {
     let with_limit = |limit| {
         found(|survey| {

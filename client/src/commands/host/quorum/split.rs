@@ -1,0 +1,35 @@
+//! Says that a recovery or a restore has left two clusters with this party.
+
+use jam_proto::wire::v1::ClusterStatusReply;
+use serde_json::json;
+
+use crate::cli::Options;
+use crate::commands::host::banner;
+use crate::join::pinned;
+use crate::print::text;
+
+pub(super) struct SplitReporter {
+    /// The warning that stands, or nothing.
+    shown: String,
+}
+
+impl SplitReporter {
+    pub fn start() -> Self {
+        Options::omit_split_warning();
+        Self { shown: String::new() }
+    }
+
+    /// Prints the node's warning when it changes, and keeps it beside the QR code while it lasts.
+    pub async fn update(&mut self, options: &Options, status: &ClusterStatusReply) {
+        let warning = text::clean(&status.split_warning);
+        if warning == self.shown {
+            return;
+        }
+        pinned::set_warning((!warning.is_empty()).then(|| warning.clone()));
+        if !warning.is_empty() {
+            banner::event(options, "split", &warning, json!({"replaced": status.is_replaced}))
+                .await;
+        }
+        self.shown = warning;
+    }
+}
