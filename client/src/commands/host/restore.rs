@@ -124,7 +124,7 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
     let before = folder.state();
     let host = find_host(typed, &before, &shard)?;
     let room = host.and_then(|host| find_room(&before, &shard, host));
-    founder::appoint(typed, folder, head, shard.clone(), host.map(|host| host.id)).await?;
+    founder::appoint(typed, folder, head.clone(), shard.clone(), host.map(|host| host.id)).await?;
     swap::unless_missing(std::fs::remove_file(folder.login())).map_err(failed)?;
     if let Some(host) = host.filter(|host| host.id.to_wire() != before.person) {
         // It is that of another account.

@@ -35,6 +35,7 @@ impl PublicKey {
     /// Reads the value of `--encrypt-to`, which may be `none`.
     pub fn parse(given: Option<&str>) -> Result<Option<Self>, Failure> {
         let Some(given) = given.filter(|it| *it != "none") else { return Ok(None) };
+        #[expect(deprecated, reason = "Debian's age-keygen makes only this kind of key")]
         if let Ok(key) = given.parse::<age::x25519::Recipient>() {
             return Ok(Some(Self(Box::new(key))));
         }
@@ -154,10 +155,10 @@ mod tests {
 
     use super::*;
 
-    /// The key pair of the `age` crate's own tests.
-    const PUBLIC: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
+    /// A key pair that `age-keygen` made for these tests.
+    const PUBLIC: &str = "age10tavsl90ct52sq2w0tp4mq7agtvawvgzje739g97y3y8c766cdvq2thzfz";
     const SECRET: &str =
-        "AGE-SECRET-KEY-1GQ9778VQXMMJVE8SK7J6VT8UJ4HDQAJUVSFCWCM02D8GEWQ72PVQ2Y5J33";
+        "AGE-SECRET-KEY-17GM2CYXAH693N26PZR2Q6RHSR22XNN8VZKQQXCVJT3NZJZR4AQQSNTRJ8V";
 
     #[test]
     fn a_key_in_the_wrong_place_is_refused_and_not_repeated() {

@@ -195,7 +195,7 @@ mod tests {
 
     #[test]
     fn encrypted_copies_rotate_too_and_hold_no_plain_text() {
-        const KEY: &str = "age1t7rxyev2z3rw82stdlrrepyc39nvn86l5078zqkf5uasdy86jp6svpy7pa";
+        const KEY: &str = "age10tavsl90ct52sq2w0tp4mq7agtvawvgzje739g97y3y8c766cdvq2thzfz";
         let home = tempfile::tempdir().expect("a folder");
         let key = PublicKey::parse(Some(KEY)).expect("a key");
         let mirror = Mirror { key, ..mirror(home.path()) };
