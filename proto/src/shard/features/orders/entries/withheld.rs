@@ -3,6 +3,7 @@
 use super::Update;
 use crate::author::Author;
 use crate::event::{Entry, EventKind};
+use crate::level::FeatureLevel;
 use crate::library::ItemId;
 use crate::order::Row;
 use crate::wire::log::v1::Placement;
@@ -34,8 +35,14 @@ impl Update<'_> {
         let mut removed: Vec<&Entry> = queue.iter().skip(1).filter(has_withheld_row).collect();
         let is_heard =
             order.current.take_if(|row| is_withheld(row)).is_some() && !order.is_switching();
+        // A song that was skipped sounds on until the next one is copied.
+        let was_skipped = |entry: &Entry| {
+            let is_its_row = |row: &&Row| shard.track_of(row) == Some(entry.track);
+            order.is_switching() && order.history.iter().filter(is_its_row).any(is_withheld)
+        };
+        let cuts_skipped = shard.level >= FeatureLevel::TRUST;
         // The current one goes last, so that none of the others begins.
-        removed.extend(queue.first().filter(|_| is_heard));
+        removed.extend(queue.first().filter(|it| is_heard || cuts_skipped && was_skipped(it)));
         order.requests.retain(|row| !row.is_automatic || !is_withheld(row));
         order.picks.retain(|row| !is_withheld(row));
         order.history.retain(|row| !is_withheld(row));

@@ -52,6 +52,21 @@ fn the_first_guest_ends_a_restricted_song_that_has_outlasted_its_list() {
 }
 
 #[test]
+fn the_first_guest_ends_a_skipped_restricted_song_that_waits_for_the_next_copy() {
+    let mut catalog = Catalog::with_trust();
+    let uncopied = log::IndexFiles { source: 2, batches: 1, ..files([(0, details(10))]) };
+    catalog.does(NODE, Kind::IndexFiles(uncopied));
+    catalog.play_library(vec![1, 10]);
+    catalog.0.does(BOB, Command::Skip { entry: EntryId(1) });
+    assert_eq!(catalog.queue(), "1");
+    catalog.arrive(SAM);
+    assert_eq!([catalog.queue(), catalog.past_of(SAM)], ["", ""]);
+    assert!(!catalog.0.shard.may_hear(person(SAM), &track(1)));
+    let order = catalog.0.shard.stored_order(&room()).expect("an order");
+    assert_eq!(order.current.as_ref().and_then(|row| row.item), Some(ItemId(10)));
+}
+
+#[test]
 fn a_guests_recap_has_the_last_song_only_if_it_played_when_they_came() {
     let mut catalog = Catalog::with_trust();
     catalog.does(BOB, Kind::QueueItem(song(1)));
