@@ -4,9 +4,11 @@
 //! the same command resumes after a crash at any point.
 
 mod account;
+mod backup_thread;
 mod backups;
 mod banner;
 mod copying;
+mod copying_record;
 mod defaults;
 mod folder;
 mod founder;
@@ -74,7 +76,7 @@ pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failu
 
 /// Opens the data folder, after a recovery or a restore if one was asked for.
 async fn prepare(typed: &Options, args: &mut HostArgs) -> Result<Folder, Failure> {
-    let path = folder::path(typed, args)?;
+    let path = defaults::path(typed, args)?;
     folder::resolve_public_url(&path, args);
     let folder = match &args.restore {
         Some(backup) => restore::run(typed, args, backup, &path).await?,

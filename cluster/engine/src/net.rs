@@ -7,3 +7,4 @@ pub mod peers;
 pub mod prefix;
 pub mod responses;
 pub mod send_budget;
+pub(crate) mod sightings;

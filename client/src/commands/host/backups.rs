@@ -15,10 +15,11 @@ use jam_proto::shard::Shard;
 use jam_world::{World, replace_secret, system};
 use prost::Message;
 use serde_json::json;
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
-use super::folder::{BACKUPS, NODE, unusable};
+use super::backup_thread::{cannot_run, on_thread};
+use super::folder::{BACKUPS, BACKUPS_KEPT, NODE, unusable};
 use super::{banner, quorum, second_folder, swap};
 use crate::cli::Options;
 use crate::commands::cluster::backup::attachments::{irreplaceable, songs_of, subscriptions_of};
@@ -27,7 +28,6 @@ use crate::commands::podcasts::Subscriptions;
 use crate::error::Failure;
 use crate::print::text;
 
-pub(super) const KEEP: usize = 7;
 /// The music starts first.
 const START_DELAY: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
@@ -152,7 +152,7 @@ impl Backups {
     fn prune(&self) -> io::Result<()> {
         let mut own = self.daily();
         own.retain(|(_, name)| name.ends_with(&self.suffix));
-        for (_, name) in &own[..own.len().saturating_sub(KEEP).min(DELETED_PER_BACKUP)] {
+        for (_, name) in &own[..own.len().saturating_sub(BACKUPS_KEPT).min(DELETED_PER_BACKUP)] {
             let file = self.data.join(BACKUPS).join(name);
             swap::unless_missing(fs::remove_dir_all(songs_of(&file)))?;
             swap::unless_missing(fs::remove_file(subscriptions_of(&file)))?;
@@ -184,20 +184,6 @@ async fn write(
         Ok(contents)
     })
     .await
-}
-
-/// Unlike a blocking task, the thread does not delay the exit.
-pub(super) async fn on_thread<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
-) -> Result<T, Failure> {
-    let (sender, done) = oneshot::channel();
-    let thread = std::thread::Builder::new().name("jam-backup".into());
-    thread.spawn(move || drop(sender.send(work()))).map_err(cannot_run)?;
-    done.await.map_err(|error| cannot_run(io::Error::other(error)))?
-}
-
-fn cannot_run(error: io::Error) -> Failure {
-    Failure::local("can't run the backup", error)
 }
 
 /// Equal for backups that differ only in their time. `None`: a room plays, so the time matters.

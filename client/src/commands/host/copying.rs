@@ -8,34 +8,12 @@ use std::collections::BTreeSet;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::{ConfigureLibraryRequest, ShowFailoverReply, SourceStatus};
-use serde::{Deserialize, Serialize};
 
 use super::folder::{Folder, State};
 use super::{banner, music, quorum};
 use crate::cli::Options;
 use crate::error::Failure;
 use crate::print::text;
-
-/// What this machine has changed, by the names of the sources.
-#[derive(Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(super) struct Record {
-    /// Other machines have come, and the party has not ended since.
-    pub is_active: bool,
-    /// Copied only because of the party.
-    enabled: BTreeSet<String>,
-    /// Copied again at the next party.
-    suspended: BTreeSet<String>,
-}
-
-impl Record {
-    /// After a restore, each of these sources may have its setting from during a party, or from between two.
-    pub fn distrust(&mut self) {
-        self.enabled.append(&mut self.suspended);
-        self.suspended.clone_from(&self.enabled);
-        self.is_active |= !self.enabled.is_empty();
-    }
-}
 
 /// What this machine knows when it decides.
 struct Survey {

@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 use jam_backup::SEED;
 use jam_proto::error_code::ErrorCode;
 
-use super::folder::{NODE, STATE, State, read_state};
+use super::folder::{NODE, STATE, State, read_state, unusable};
 use super::swap::NEXT;
+use crate::cli::{HostArgs, Options, home_folder, hosts};
 use crate::error::Failure;
 
 pub(super) const FOUNDED: &str = "host";
@@ -19,7 +20,7 @@ const JOINED_MAX: u32 = 100;
 
 /// What the command line asks for.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Intent {
+enum Intent {
     Join,
     Rejoin,
     Restore,
@@ -29,7 +30,37 @@ pub(super) enum Intent {
     Resume,
 }
 
-pub(super) fn choose(base: &Path, intent: Intent) -> Result<PathBuf, Failure> {
+/// A machine can have a party of its own and also join a friend's, so these have different defaults.
+pub(super) fn path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
+    let path = args.data.clone().map_or_else(|| default_path(options, args), Ok)?;
+    std::path::absolute(&path).map_err(|error| unusable(&path, error))
+}
+
+fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
+    let home = || home_folder("XDG_DATA_HOME", ".local/share", "--data");
+    let base = options.state_dir.clone().map_or_else(home, Ok)?;
+    if args.join.is_some() {
+        return choose(&base, Intent::Join);
+    }
+    if args.rejoin {
+        return choose(&base, Intent::Rejoin);
+    }
+    if args.recover
+        && let [login] = &hosts::logins(&options.state_dir()?)[..]
+        && let Some(running) = login.parent()
+    {
+        return Ok(running.to_owned());
+    }
+    let names_music = !args.folders.is_empty() || args.subsonic.is_some();
+    let intent = match &args.restore {
+        Some(_) => Intent::Restore,
+        None if names_music && !args.recover => Intent::Host,
+        None => Intent::Resume,
+    };
+    choose(&base, intent)
+}
+
+fn choose(base: &Path, intent: Intent) -> Result<PathBuf, Failure> {
     let founded = base.join(FOUNDED);
     // A start that failed early leaves a folder without a party.
     let has_founded = founded.join(NODE).exists() || is_own(&founded);

@@ -14,14 +14,15 @@ use jam_world::{World, replace_secret, system};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::copying;
-use super::defaults::{self, Intent};
-use crate::cli::{HostArgs, Options, home_folder, hosts};
+use super::copying_record::Record;
+use crate::cli::HostArgs;
 use crate::error::Failure;
 
 /// Also marks the folder as created by `jam host`.
 pub(super) const STATE: &str = "host.json";
 pub(super) const BACKUPS: &str = "backups";
+/// How many daily backups stay.
+pub(super) const BACKUPS_KEPT: usize = 7;
 pub(super) const NODE: &str = "node";
 /// The generated password, which `jam passwd` and other devices ask for.
 pub(super) const PASSWORD: &str = "password";
@@ -69,7 +70,7 @@ pub(super) struct State {
     pub invite: [u8; 16],
     /// Sources that were set to copy everything. An operator may have turned that off since.
     pub copied_sources: Vec<String>,
-    pub copying: copying::Record,
+    pub copying: Record,
     /// The music was paused only because the host ended the party.
     pub resumes: bool,
     pub last_run: Option<LastRun>,
@@ -135,36 +136,6 @@ pub(super) struct Folder {
     pub path: PathBuf,
     state: RefCell<State>,
     _lock: File,
-}
-
-/// A machine can have a party of its own and also join a friend's, so these have different defaults.
-pub(super) fn path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
-    let path = args.data.clone().map_or_else(|| default_path(options, args), Ok)?;
-    std::path::absolute(&path).map_err(|error| unusable(&path, error))
-}
-
-fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
-    let home = || home_folder("XDG_DATA_HOME", ".local/share", "--data");
-    let base = options.state_dir.clone().map_or_else(home, Ok)?;
-    if args.join.is_some() {
-        return defaults::choose(&base, Intent::Join);
-    }
-    if args.rejoin {
-        return defaults::choose(&base, Intent::Rejoin);
-    }
-    if args.recover
-        && let [login] = &hosts::logins(&options.state_dir()?)[..]
-        && let Some(running) = login.parent()
-    {
-        return Ok(running.to_owned());
-    }
-    let names_music = !args.folders.is_empty() || args.subsonic.is_some();
-    let intent = match &args.restore {
-        Some(_) => Intent::Restore,
-        None if names_music && !args.recover => Intent::Host,
-        None => Intent::Resume,
-    };
-    defaults::choose(&base, intent)
 }
 
 impl Folder {

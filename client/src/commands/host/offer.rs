@@ -25,7 +25,7 @@ pub(super) fn music_folder(options: &Options, args: &HostArgs) -> Result<Option<
     let found = system::music_folder().filter(|path| sources::validate(path).is_ok());
     // After a double click, this question is the only way to name a folder.
     let is_clicked = double_click::has_happened();
-    let is_due = match folder::read_state(&folder::path(options, args)?)? {
+    let is_due = match folder::read_state(&super::defaults::path(options, args)?)? {
         None => is_clicked || found.is_some(),
         Some(it) => is_clicked && it.music.is_empty() && it.subsonic.is_none() && !it.is_joined,
     };

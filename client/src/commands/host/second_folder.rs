@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use self::mirror::Mirror;
 use super::folder::{self, BACKUPS, unusable};
-use super::{backups, banner};
+use super::{backup_thread, banner};
 use crate::cli::{HostArgs, Options};
 use crate::commands::cluster::backup::encryption::{PublicKey, STORE_REFUSAL};
 use crate::error::Failure;
@@ -126,7 +126,7 @@ pub(super) async fn run(
 pub(super) async fn copy(data: &Path, cluster: &str) -> Result<Option<PathBuf>, Failure> {
     let data = data.to_owned();
     let cluster = cluster.to_owned();
-    backups::on_thread(move || {
+    backup_thread::on_thread(move || {
         let _turn = COPYING.lock().unwrap_or_else(PoisonError::into_inner);
         let mut second = SecondFolder::read(&data)?;
         let Some(root) = second.folder.clone() else { return Ok(None) };

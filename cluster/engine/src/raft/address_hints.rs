@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::group::split::Sightings;
+use crate::net::sightings::Sightings;
 
 /// Addresses that were learned outside the log. They are kept in memory only.
 #[derive(Debug, Default)]

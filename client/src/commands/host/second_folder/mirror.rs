@@ -9,8 +9,7 @@ use jam_world::system;
 
 use crate::commands::cluster::backup::attachments::{SHARED_SONGS, songs_of, subscriptions_of};
 use crate::commands::cluster::backup::encryption::{PublicKey, encrypted_name};
-use crate::commands::host::backups::KEEP;
-use crate::commands::host::folder::SONGS;
+use crate::commands::host::folder::{BACKUPS_KEPT, SONGS};
 use crate::commands::host::swap::{rename, unless_missing};
 
 /// The file that is being copied.
@@ -91,7 +90,7 @@ impl Mirror {
     /// Deletes what the local folder has rotated out. If that folder was lost, the copies stay until it is full again.
     fn prune(&self, local: &BTreeSet<String>, songs: &BTreeSet<PathBuf>) -> io::Result<()> {
         let copies = backups_in(&self.to, &self.suffix)?;
-        let is_full = local.iter().filter(|name| !is_latest(name)).count() >= KEEP;
+        let is_full = local.iter().filter(|name| !is_latest(name)).count() >= BACKUPS_KEPT;
         if !is_full && !copies.is_subset(local) {
             return Ok(());
         }
@@ -200,7 +199,7 @@ mod tests {
         let key = PublicKey::parse(Some(KEY)).expect("a key");
         let mirror = Mirror { key, ..mirror(home.path()) };
         fs::create_dir(home.path().join("disk")).expect("a folder");
-        for number in 0..=KEEP {
+        for number in 0..=BACKUPS_KEPT {
             back_up(&mirror, &number.to_string(), "a paid feed");
         }
         mirror.update().expect("copied");
@@ -212,7 +211,7 @@ mod tests {
         fs::remove_file(mirror.from.join("0-c.jam")).expect("removed");
         mirror.update().expect("copied");
         assert!(names.iter().all(|name| !mirror.to.join(name).exists()));
-        assert_eq!(songs_in(&mirror.to.join(SHARED_SONGS)).expect("songs").len(), KEEP);
+        assert_eq!(songs_in(&mirror.to.join(SHARED_SONGS)).expect("songs").len(), BACKUPS_KEPT);
     }
 
     #[test]
@@ -223,13 +222,17 @@ mod tests {
         back_up(&mirror, "old", "");
         mirror.update().expect("copied");
         fs::remove_dir_all(&mirror.from).expect("removed");
-        for number in 1..=KEEP {
+        for number in 1..=BACKUPS_KEPT {
             back_up(&mirror, &number.to_string(), "");
             mirror.update().expect("copied");
             for name in ["old-c.jam", "old-c.podcasts", "shared.uploads/songs/ab/old"] {
-                assert_eq!(mirror.to.join(name).exists(), number < KEEP, "{name} on day {number}");
+                assert_eq!(
+                    mirror.to.join(name).exists(),
+                    number < BACKUPS_KEPT,
+                    "{name} on day {number}"
+                );
             }
         }
-        assert_eq!(songs_in(&mirror.to.join(SHARED_SONGS)).expect("songs").len(), KEEP);
+        assert_eq!(songs_in(&mirror.to.join(SHARED_SONGS)).expect("songs").len(), BACKUPS_KEPT);
     }
 }

@@ -1,0 +1,21 @@
+//! Runs the disk work of a backup on a thread of its own.
+
+use std::io;
+
+use tokio::sync::oneshot;
+
+use crate::error::Failure;
+
+/// Unlike a blocking task, the thread does not delay the exit.
+pub(super) async fn on_thread<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Failure> {
+    let (sender, done) = oneshot::channel();
+    let thread = std::thread::Builder::new().name("jam-backup".into());
+    thread.spawn(move || drop(sender.send(work()))).map_err(cannot_run)?;
+    done.await.map_err(|error| cannot_run(io::Error::other(error)))?
+}
+
+pub(super) fn cannot_run(error: io::Error) -> Failure {
+    Failure::local("can't run the backup", error)
+}
