@@ -99,7 +99,12 @@ impl Enrollment for EnrollmentService {
         let Setup::Founder(issuer) = self.setup.clone() else {
             return Err(invalid("this node is not the founder of a cluster"));
         };
-        uncancelled(self.clone().certify(issuer, request.into_inner())).await.map(Response::new)
+        let host = host_of(&request);
+        let reply = uncancelled(self.clone().certify(issuer, request.into_inner())).await?;
+        if let Some(host) = host {
+            split::forget(&self.cluster.group, &host);
+        }
+        Ok(Response::new(reply))
     }
 
     async fn compare_lineage(
@@ -107,8 +112,7 @@ impl Enrollment for EnrollmentService {
         request: Request<LineageClaim>,
     ) -> Result<Response<LineageClaim>, Status> {
         let group = &self.cluster.group;
-        let caller = RemoteAddress::of(request.extensions());
-        let host = caller.map(|it| it.ip().to_canonical().to_string());
+        let host = host_of(&request);
         let is_split = host.is_some_and(|host| split::note(group, request.get_ref(), &host, None));
         Ok(Response::new(if is_split { split::own_claim(group) } else { LineageClaim::default() }))
     }
@@ -217,6 +221,10 @@ impl EnrollmentService {
         issuer.record(ledger, redeem).await?;
         Ok(node)
     }
+}
+
+fn host_of<T>(request: &Request<T>) -> Option<String> {
+    RemoteAddress::of(request.extensions()).map(|it| it.ip().to_canonical().to_string())
 }
 
 async fn new_token(

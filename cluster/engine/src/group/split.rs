@@ -25,6 +25,11 @@ pub fn note(group: &Group, claim: &LineageClaim, host: &str, name: Option<String
     group.address_hints().lock().sightings.add(&own, claim, host, name, Instant::now())
 }
 
+/// Ends the warning about a machine that has just joined this cluster.
+pub fn forget(group: &Group, host: &str) {
+    group.address_hints().lock().sightings.forget_older(host);
+}
+
 /// By what this node itself has met.
 pub fn warning(group: &Group) -> Warning {
     let node = group.status().id;

@@ -59,6 +59,11 @@ impl Sightings {
         true
     }
 
+    /// The machine at `host` has left the older cluster for this one.
+    pub fn forget_older(&mut self, host: &str) {
+        self.older.0.remove(host);
+    }
+
     pub fn warning(&self, is_service: bool, now: Instant) -> Warning {
         let join = match is_service {
             true => "`jam host --join TOKEN`, or `jamd --join TOKEN` with an empty data folder",
@@ -147,6 +152,19 @@ mod tests {
             assert!(sightings.warning(true, now).text.contains("`jamd --join TOKEN`"));
             assert_eq!(sightings.warning(false, now + lifetime), Warning::default());
         }
+    }
+
+    #[test]
+    fn a_machine_that_has_joined_is_not_told_to_join() {
+        let now = Instant::now();
+        let mut sightings = Sightings::default();
+        for host in ["192.0.2.1", "192.0.2.2"] {
+            sightings.add(&claim("a", 5), &claim("a", 0), host, None, now);
+        }
+        sightings.forget_older("192.0.2.1");
+        assert!(sightings.warning(false, now).text.contains("at 192.0.2.2."));
+        sightings.forget_older("192.0.2.2");
+        assert_eq!(sightings.warning(false, now), Warning::default());
     }
 
     #[test]
