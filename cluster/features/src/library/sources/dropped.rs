@@ -91,7 +91,11 @@ impl Sources {
                 Some(folder_change(None, Kind::Drop(set)))
             }
         };
-        unread.filter_map(drop).collect()
+        let places = Vec::from_iter(self.changes.group.status().members.iter().map(|it| it.place));
+        let is_read_here = |source: &Source| self.folders.iter().any(|it| it.reads(source));
+        let orphans = sources().filter(|it| is_orphan(it, &places) && !is_read_here(it));
+        let release = |source: &Source| set_source(&source.name, source.node, 0, false);
+        unread.filter_map(drop).chain(orphans.map(release)).collect()
     }
 
     /// The folder of one of this node's sources, also while that is offline.
@@ -123,5 +127,32 @@ impl Sources {
             let is_renamed = earlier.is_some_and(|it| it.is_dropped && !it.is_forgotten);
             scan.answered == 0 && (is_renamed || !only_renamed)
         })
+    }
+}
+
+/// Whether a source comes from a backup, and names a node id that no member has. The next machine to join gets such an id, and must
+/// not inherit the source with it.
+fn is_orphan(source: &Source, places: &[u64]) -> bool {
+    source.is_restored && source.node != 0 && !places.is_empty() && !places.contains(&source.node)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_restored_source_of_a_missing_node_is_released() {
+        for (is_restored, node, places, wanted) in [
+            (true, 3, &[1][..], true),
+            (true, 3, &[1, 2, 3], false),
+            (true, 3, &[], false),
+            (true, 0, &[1], false),
+            (false, 3, &[1], false),
+        ] {
+            let mut source = Source::default();
+            source.is_restored = is_restored;
+            source.node = node;
+            assert_eq!(is_orphan(&source, places), wanted, "{is_restored} {node} {places:?}");
+        }
     }
 }
