@@ -137,7 +137,7 @@ pub(super) async fn end(admin: &Options, folder: &Folder) -> Result<(), Failure>
         state.copying.is_active = false;
     })?;
     if !names.is_empty() {
-        let list = text::clean(&Vec::from_iter(names).join(" and "));
+        let list = text::clean(&Vec::from_iter(names).join(", "));
         let text =
             format!("Songs of {list} are copied only on demand again, until friends return.");
         banner::notice(admin, "on_demand", &text).await;

@@ -12,10 +12,10 @@ use jam_proto::shard::Shard;
 use jam_world::system;
 use serde_json::json;
 
-use super::folder::{Folder, PASSWORD, SONGS, State, unusable};
+use super::folder::{BACKUPS, Folder, PASSWORD, SONGS, State, unusable};
 use super::{account, backups, banner, founder, party, prompt, swap};
 use crate::cli::{BackupPlace, HostArgs, Options, hosts};
-use crate::commands::cluster::backup::choice::{Choice, choose};
+use crate::commands::cluster::backup::choice::{Choice, choose, warn_of_newer_in};
 use crate::commands::cluster::backup::encryption::SecretKeys;
 use crate::commands::cluster::backup::{self, attachments};
 use crate::commands::podcasts::Subscriptions;
@@ -29,7 +29,12 @@ pub(super) async fn run(
     path: &Path,
 ) -> Result<Folder, Failure> {
     let keys = SecretKeys::read(args.identity.as_deref())?;
-    let Choice { place, warnings } = choose(from, &keys)?;
+    let Choice { place, mut warnings } = choose(from, &keys)?;
+    // A second folder may have been unplugged for a while.
+    if let BackupPlace::Path(file) = &place {
+        let own = warn_of_newer_in(&path.join(BACKUPS), file, &keys);
+        warnings.extend(own.filter(|_| warnings.iter().all(|it| !it.contains("not the newest"))));
+    }
     for warning in &warnings {
         banner::notice(typed, "backup_choice", warning).await;
     }

@@ -84,12 +84,21 @@ fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
 
 /// Whatever is wrong with `file` itself shows when it is restored.
 fn warn_if_older(file: &Path, keys: &SecretKeys) -> Option<String> {
-    let given = Candidate::read(file, keys).ok()?;
-    let file = std::path::absolute(file).ok()?;
-    let mut folder = file.parent()?;
+    let absolute = std::path::absolute(file).ok()?;
+    let mut folder = absolute.parent()?;
     if folder.join(SHARED_SONGS).is_dir() {
         folder = folder.parent()?;
     }
+    warn_of_newer_in(folder, file, keys)
+}
+
+/// A warning if `folder` has a backup that is newer than `file`.
+pub(in crate::commands) fn warn_of_newer_in(
+    folder: &Path,
+    file: &Path,
+    keys: &SecretKeys,
+) -> Option<String> {
+    let given = Candidate::read(file, keys).ok()?;
     let others = backups_in(folder).into_iter().filter_map(|it| Candidate::read(&it, keys).ok());
     let newest = newest_per_cluster(others.collect()).pop()?;
     let (is_newer, whose) = match newest.head.cluster_id == given.head.cluster_id {
@@ -215,5 +224,12 @@ mod tests {
         }
         assert_eq!(chosen(home.path()).0, files[1]);
         assert!(chosen(&files[0]).1.contains("not the newest"));
+
+        let own = tempfile::tempdir().expect("a folder");
+        let warning = || warn_of_newer_in(own.path(), &files[1], &SecretKeys::default());
+        write(&own.path().join("000001.jam"), 2, 1, 2);
+        assert_eq!(warning(), None);
+        write(&own.path().join("latest.jam"), 2, 7, 3);
+        assert!(warning().is_some_and(|it| it.contains("not the newest")));
     }
 }
