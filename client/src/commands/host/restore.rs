@@ -42,7 +42,9 @@ pub(super) async fn run(
     let staged = stage(typed, args, &place, &keys, &folder).await;
     // What is left now is discarded by the next start.
     let what = staged.inspect_err(|_| drop(swap::finish(&folder)))?;
-    let state = folder.state();
+    let mut state = folder.state();
+    // The backup may be from before copying was turned on, which must not look like an operator's choice.
+    state.copied_sources.clear();
     let kept = swap::commit(&folder, &state)?;
     let mut text = format!("Restored {what}.{}", swap::describe(kept.as_deref()));
     let has_server = args.subsonic.is_some() || state.subsonic.is_some();
