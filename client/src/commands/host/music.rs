@@ -8,6 +8,8 @@ use jam_proto::wire::v1::sources_client::SourcesClient;
 use tokio::time::{Instant, sleep};
 
 use super::banner::notice;
+use super::defaults;
+use super::folder::Folder;
 use super::party::Party;
 use crate::cli::Options;
 use crate::commands::View;
@@ -85,7 +87,7 @@ pub(super) async fn start(party: &Party<'_>) {
                 is_reported = true;
                 let mut text = summary(&status, state.subsonic.is_some());
                 if has_no_source && status.sources.iter().any(|it| !it.online && !it.dropped) {
-                    let flag = if state.is_joined { " --rejoin" } else { "" };
+                    let flag = flag_for_this_party(party.folder, state.is_joined);
                     text += &format!(
                         "\nIf that music is on this machine, quit and run `jam host{flag} DIR`."
                     );
@@ -147,6 +149,18 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
 /// The cluster also pauses a room by itself, when nobody listens.
 fn is_paused_by_hand(view: &View) -> bool {
     view.room.stopped().is_some_and(|action| action.by.id().is_some())
+}
+
+/// What `jam host DIR` needs to open this party, and not another one on this machine.
+fn flag_for_this_party(folder: &Folder, is_joined: bool) -> String {
+    if is_joined {
+        return " --rejoin".to_owned();
+    }
+    if !defaults::has_several(folder.base()) {
+        return String::new();
+    }
+    let path = text::path(&folder.path);
+    format!(" --data {}", shlex::try_quote(&path).unwrap_or_default())
 }
 
 fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {

@@ -14,7 +14,7 @@ use super::folder::{self, Folder};
 use super::logins::{self, Logins};
 use super::node::{self, Node};
 use super::sources::Sources;
-use super::{banner, prompt, quorum, swap, takeover};
+use super::{banner, defaults, prompt, quorum, swap, takeover};
 use crate::cli::{HostArgs, Options};
 use crate::commands::cluster::recover::last_state;
 use crate::error::Failure;
@@ -33,6 +33,14 @@ pub(super) async fn run(
     path: &Path,
 ) -> Result<Folder, Failure> {
     let Some(saved) = folder::read_state(path)? else { return Err(no_party(path)) };
+    let visited = path.parent().and_then(defaults::visited).filter(|it| it != path);
+    if let Some(visited) = visited.filter(|_| args.data.is_none()) {
+        let text = format!(
+            "This is about your own party. For the one that this machine has joined, run `jam host --recover --data {}`.",
+            shlex::try_quote(&text::path(&visited)).unwrap_or_default()
+        );
+        banner::notice(typed, "other_party", &text).await;
+    }
     if let Some(last_run) = &saved.last_run {
         last_run.fill_in(args);
     }
