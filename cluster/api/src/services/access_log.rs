@@ -30,7 +30,8 @@ pub(super) async fn serve<F: Future<Output = Response>>(
     // Most lines are not written.
     let took_ms = || began.elapsed().as_millis() as u64;
     let id = display(id);
-    let (status, headers) = (response.status().as_u16(), response.headers());
+    let status = response.status().as_u16();
+    let headers = response.headers();
     let text = |key: &str| headers.get(key).and_then(|value| value.to_str().ok());
     match text(error_code::METADATA_KEY) {
         // Said by the node where a client asked; the others only pass it on.

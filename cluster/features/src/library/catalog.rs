@@ -56,7 +56,8 @@ impl CatalogService {
 
     /// Indexes changes as they come, so that the next search has little left to do.
     pub async fn follow(self: Arc<Self>) {
-        let (mut indexed, mut idle_backoff) = (0, IdleBackoff::default());
+        let mut indexed = 0;
+        let mut idle_backoff = IdleBackoff::default();
         loop {
             let revision = self.changes.group.read(|state| state.library().revision());
             if revision != indexed {
@@ -80,7 +81,8 @@ impl CatalogService {
         pages: [(&'static str, Range<usize>); N],
     ) -> Result<[Vec<Row>; N], ApiError> {
         expect_few_words(words)?;
-        let (words, now) = (words.to_owned(), Instant::now());
+        let words = words.to_owned();
+        let now = Instant::now();
         self.with(&self.searcher, move |it, state| {
             let asker = Asker { state, viewer: &viewer, name: "", now };
             it.search_types(asker, &words, pages).map(|listing| listing.rows)
@@ -94,7 +96,8 @@ impl CatalogService {
         work: impl FnOnce(&Lists, &Shard) -> T + Send + 'static,
     ) -> Result<T, ApiError> {
         let permit = self.listings.clone().acquire_owned().await;
-        let (lists, state) = (self.lists.clone(), self.changes.group.read(Shard::clone));
+        let lists = self.lists.clone();
+        let state = self.changes.group.read(Shard::clone);
         let work = move || {
             let _permit = permit;
             work(&lists, &state)
@@ -140,7 +143,8 @@ impl Catalog for CatalogService {
     }
 
     async fn list(&self, request: Request<ListRequest>) -> Result<Response<Listing>, Status> {
-        let (who, request) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let request = request.into_inner();
         let query = Query::of_request(&request)?;
         let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
         let page = page(request.offset, request.limit);
@@ -152,7 +156,8 @@ impl Catalog for CatalogService {
     }
 
     async fn get(&self, request: Request<GetRequest>) -> Result<Response<Listing>, Status> {
-        let (who, request) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let request = request.into_inner();
         if request.ids.len() > ROWS_MAX {
             return Err(invalid(format!("ask for {ROWS_MAX} ids at most")));
         }
