@@ -1,13 +1,19 @@
 //! `jam-chaos run household`: ordinary events in random order, for real `jam host` processes on a private LAN.
 //!
 //! It uses only the command line, as the people of a home would. Ann hosts, and Bob and Cat bring their machines.
+//! Dan hosts in a second home, and the machines of the two homes visit each other.
 
+mod backups;
 mod checks;
 mod events;
 mod home;
 pub(super) mod lan;
 pub(super) mod laptop;
 mod outage;
+mod party;
+mod refounding;
+mod steps;
+mod visits;
 
 use std::fs;
 use std::path::Path;
@@ -23,20 +29,22 @@ use crate::history::seed::Stream;
 
 pub(super) const NAME: &str = "household";
 pub(super) const ABOUT: &str =
-    "Machines of `jam host` come, go, crash, move and are restored, while months pass";
+    "Machines of `jam host` visit, crash, move and are restored, while months pass";
 
 /// Returns the exit code. With `is_dry`, it only prints the events.
 pub(super) fn run(seed: u64, keep: &Path, is_dry: bool, output: Output) -> Result<u8> {
     let mut draws = Stream::new(seed, NAME);
-    let events = Event::shuffled(&mut draws);
+    let events = Event::drawn(&mut draws);
     output.say(format_args!("{NAME} with seed {seed}: {events:?}"));
     if is_dry {
         return Ok(0);
     }
     fs::create_dir_all(keep)?;
     let dir = tempfile::TempDir::with_prefix_in(format!("{NAME}-{seed}-"), keep)?.keep();
-    let (mut home, begun) = (Home::new(&dir.canonicalize()?)?, Instant::now());
-    let outcome = home.open().context("on the first evening").and_then(|()| {
+    let mut home = Home::new(&dir.canonicalize()?)?;
+    let begun = Instant::now();
+    let opened = home.open().and_then(|()| checks::all(&mut home));
+    let outcome = opened.context("on the first evening").and_then(|_| {
         events.iter().try_for_each(|event| {
             let what = event.happen(&mut home, &mut draws).with_context(|| format!("{event:?}"))?;
             let typed = checks::all(&mut home).with_context(|| format!("after: {what}"))?;

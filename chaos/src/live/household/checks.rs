@@ -3,8 +3,9 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use super::home::{Home, PLAYLIST};
+use super::home::{Home, Neighbor, PLAYLIST};
 use super::laptop::{eventually, field};
+use super::party::{Song, songs};
 
 /// Returns the command that Ann had to type, if any.
 pub(super) fn all(home: &mut Home) -> Result<Option<String>> {
@@ -12,8 +13,19 @@ pub(super) fn all(home: &mut Home) -> Result<Option<String>> {
     let song = home.unplayed.pop().context("no song is left")?;
     music_plays(home, &song).context("the music does not play")?;
     nothing_is_lost(home)?;
+    home.party.check_songs(&home.ann)?;
+    home.party.check_rights(&home.ann)?;
     home.save(song)?;
     a_guest_sees_nothing_private(home)?;
+    let spare = home.dir.join("spare");
+    let music = home.folders.each_ref().map(String::as_str);
+    home.restore_check.run(&home.ann, &home.party, &music, &spare)?;
+    let Neighbor { dan, party, restore_check } = &mut home.neighbor;
+    dan.wait_for_link()?;
+    party.check_playlists(dan)?;
+    party.check_songs(dan)?;
+    party.check_rights(dan)?;
+    restore_check.run(dan, party, &[Neighbor::FOLDER], &spare)?;
     for laptop in home.laptops() {
         ensure!(
             !laptop.has_exited(),
@@ -45,18 +57,12 @@ fn party_is_open(home: &mut Home) -> Result<Option<String>> {
     Ok(typed)
 }
 
-fn music_plays(home: &Home, (id, title): &(String, String)) -> Result<()> {
+fn music_plays(home: &Home, (id, title): &Song) -> Result<()> {
     // After a start, the folders are offline until they have been scanned.
     eventually(|| home.ann.jam(&["add", id, "--now"]))?;
     let friends = home.friends.iter().filter(|friend| friend.is_on() && !friend.is_kicked);
     for laptop in friends.chain([&home.ann]) {
-        eventually(|| {
-            let state = laptop.printed().into_iter().rfind(|line| line["event"] == "state");
-            let state = state.unwrap_or_default();
-            let plays = state["state"] == "playing" && state["title"] == *title;
-            ensure!(plays, "{} should hear {title}: {state}", laptop.name);
-            Ok(())
-        })?;
+        laptop.wait_to_hear(title)?;
     }
     eventually(|| {
         let listeners = home.ann.jam(&["status"])?.pop().unwrap_or_default()["listeners"].take();
@@ -69,16 +75,12 @@ fn music_plays(home: &Home, (id, title): &(String, String)) -> Result<()> {
 }
 
 fn nothing_is_lost(home: &Home) -> Result<()> {
-    let (playlist, saved) = (home.rows(&["playlist", "show", PLAYLIST])?, &home.saved);
-    ensure!(playlist == *saved, "the playlist is {playlist:?}, not {saved:?}");
-    let likes = home.rows(&["likes"])?;
+    home.party.check_playlists(&home.ann)?;
+    let saved = &home.saved;
+    let likes = songs(&home.ann, &["likes"])?;
     let is_whole = likes.len() == saved.len() && saved.iter().all(|song| likes.contains(song));
     ensure!(is_whole, "the likes are {likes:?}, not {saved:?}");
-    eventually(|| {
-        let (found, files) = (home.rows(&["songs", "--limit=1000"])?.len(), home.song_count);
-        ensure!(found == files, "{files} files are {found} songs");
-        Ok(())
-    })
+    Ok(())
 }
 
 fn a_guest_sees_nothing_private(home: &mut Home) -> Result<()> {

@@ -28,8 +28,6 @@ pub(crate) struct Laptop {
     pub days_ahead: u32,
     /// All its clocks are further on by this much, as if it had been running meanwhile.
     pub secs_ahead: u64,
-    /// It has joined Ann's current cluster, and was not removed.
-    pub is_member: bool,
     pub is_kicked: bool,
     /// The last one is current; `--recover` ends the one before it.
     hosts: Vec<Child>,
@@ -66,7 +64,6 @@ impl Laptop {
             network: switch.connect(name)?,
             days_ahead: 0,
             secs_ahead: 0,
-            is_member: false,
             is_kicked: false,
             hosts: Vec::new(),
             starts: 0,
@@ -118,6 +115,27 @@ impl Laptop {
     pub fn notice(&self, kinds: &[&str]) -> Value {
         let is_wanted = |line: &Value| kinds.iter().any(|kind| line["kind"] == *kind);
         self.printed().into_iter().rfind(is_wanted).unwrap_or_default()
+    }
+
+    /// Waits until its party is open to guests, or its `jam host` has ended.
+    pub(super) fn wait_for_link(&mut self) -> Result<()> {
+        eventually(|| match self.has_exited() {
+            true => Ok(()),
+            false => field(&self.printed(), "link").map(drop),
+        })?;
+        ensure!(!self.has_exited(), "{}'s host ended: {:?}", self.name, self.printed().last());
+        Ok(())
+    }
+
+    /// Waits until its player reports that it plays this song.
+    pub(super) fn wait_to_hear(&self, title: &str) -> Result<()> {
+        eventually(|| {
+            let state = self.printed().into_iter().rfind(|line| line["event"] == "state");
+            let state = state.unwrap_or_default();
+            let plays = state["state"] == "playing" && state["title"] == *title;
+            ensure!(plays, "{} should hear {title}: {state}", self.name);
+            Ok(())
+        })
     }
 
     /// Whether it was started, and not stopped on purpose.

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use super::events::while_off;
 use super::home::Home;
 use super::laptop::eventually;
+use super::steps::while_off;
 use crate::history::seed::Stream;
 use crate::promises::outages::Outage;
 

@@ -1,0 +1,92 @@
+//! Restores a host's latest backup on a spare computer, and plays every playlist there.
+//!
+//! The spare has a network of its own, so it can get no song from another machine, and causes no warning of a split.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use anyhow::{Context, Result, ensure};
+
+use super::lan::Namespace;
+use super::laptop::{Laptop, eventually, field};
+use super::party::{Party, Playlists, songs};
+
+/// Where `jam host` writes them, in the home folder.
+pub(super) const BACKUPS: &str = ".local/share/jam/host/backups";
+
+/// The backup files that were last restored, with their times.
+#[derive(Default)]
+pub(super) struct RestoreCheck(Vec<(PathBuf, SystemTime)>);
+
+impl RestoreCheck {
+    /// Does nothing if the host has written no backup since the last time. `dir` is kept after a failure.
+    pub fn run(&mut self, host: &Laptop, party: &Party, music: &[&str], dir: &Path) -> Result<()> {
+        // A new computer writes its first one a few seconds after the start.
+        let files = eventually(|| backup_files(host))?;
+        if files == self.0 {
+            return Ok(());
+        }
+        self.0 = files;
+        fs::create_dir(dir)?;
+        restore_and_play(host, party, music, dir)
+            .with_context(|| format!("in a restore of {}'s latest backup", host.name))?;
+        Ok(fs::remove_dir_all(dir)?)
+    }
+}
+
+fn backup_files(host: &Laptop) -> Result<Vec<(PathBuf, SystemTime)>> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(host.home.join(BACKUPS)).context("no backup was written")? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|it| it == "jam") {
+            let modified = path.metadata()?.modified()?;
+            files.push((path, modified));
+        }
+    }
+    ensure!(!files.is_empty(), "no backup was written");
+    files.sort();
+    Ok(files)
+}
+
+fn restore_and_play(host: &Laptop, party: &Party, music: &[&str], dir: &Path) -> Result<()> {
+    let switch = Namespace::switch()?;
+    let mut spare = Laptop::new(host.name, dir, &switch)?;
+    spare.network.set_address(0, 1)?;
+    spare.days_ahead = host.days_ahead;
+    spare.secs_ahead = host.secs_ahead;
+    let paths = [&[BACKUPS], music].concat().into_iter().map(|path| host.home.join(path));
+    spare.start_with(|jam| jam.args(["--output=virtual", "--restore"]).args(paths))?;
+    spare.wait_for_link()?;
+    let mut restored = Playlists::new();
+    for (id, name) in songs(&spare, &["playlist", "list"])? {
+        let entries = songs(&spare, &["playlist", "show", &id])?;
+        let is_genuine = party.playlists.get(&name).is_some_and(|it| it.starts_with(&entries));
+        ensure!(is_genuine, "the playlist {name} never was {entries:?}");
+        // The backup may have caught a new playlist before its first song.
+        if let Some((_, first_title)) = entries.first() {
+            play(&spare, &id, first_title, entries.len())
+                .with_context(|| format!("the playlist {name} does not play"))?;
+        }
+        restored.insert(name, entries);
+    }
+    for (name, saved) in &party.backed_up {
+        let found = restored.get(name);
+        let is_whole = found.is_some_and(|it| it.starts_with(saved));
+        ensure!(is_whole, "the playlist {name} is {found:?}, but had {saved:?} at the last quit");
+    }
+    Ok(())
+}
+
+/// A download proves that the audio of all its songs is there, without the time that they take.
+fn play(spare: &Laptop, playlist: &str, first_title: &str, count: usize) -> Result<()> {
+    // The folders are offline until they have been scanned.
+    eventually(|| {
+        let lines = spare.jam(&["download", playlist])?;
+        let total = lines.last().context("the download printed nothing")?;
+        ensure!(total["downloaded"] == count, "{total}: {:?}", field(&lines, "error"));
+        Ok(())
+    })?;
+    spare.jam(&["play", playlist])?;
+    spare.wait_to_hear(first_title)
+}

@@ -1,0 +1,106 @@
+//! The machines of one home join the party of the other, and return.
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+
+use super::home::{BOB, Gift, Home};
+use super::laptop::{Laptop, eventually};
+use super::party::{Party, songs};
+use super::steps::{join, remove, remove_machine, start_visitor};
+use crate::history::seed::Stream;
+
+/// The playlist of songs from other people's folders.
+const FROM_FRIENDS: &str = "From friends";
+
+/// Dan brings a folder, from which Ann keeps a song.
+pub(super) fn dan_at_anns(home: &mut Home, draws: &mut Stream) -> Result<String> {
+    let Home { ann, party, neighbor, gifts, .. } = home;
+    neighbor.party.quit_with_backup(&mut neighbor.dan)?;
+    arrive(&mut neighbor.dan, ann, party, Some(&gifts.dan))?;
+    keep_song(ann, party, &gifts.dan)?;
+    let is_removed = draws.one_in(2);
+    if is_removed {
+        remove_machine(&neighbor.dan, ann, party)?;
+    }
+    neighbor.dan.quit()?;
+    neighbor.start(&[])?;
+    // Her next backup is the first that needs Dan's song.
+    party.quit_with_backup(ann)?;
+    ann.start(&[])?;
+    Ok(format!("dan visits ann{}", removal(is_removed)))
+}
+
+/// Ann brings a folder that she does not play at home, and none of those that she does.
+pub(super) fn ann_at_dans(home: &mut Home, draws: &mut Stream) -> Result<String> {
+    let Home { ann, party, neighbor, gifts, .. } = home;
+    party.quit_with_backup(ann)?;
+    arrive(ann, &neighbor.dan, &mut neighbor.party, Some(&gifts.ann))?;
+    keep_song(&neighbor.dan, &mut neighbor.party, &gifts.ann)?;
+    let is_removed = draws.one_in(2);
+    if is_removed {
+        remove_machine(ann, &neighbor.dan, &mut neighbor.party)?;
+    }
+    ann.quit()?;
+    ann.start(&[])?;
+    neighbor.party.quit_with_backup(&mut neighbor.dan)?;
+    neighbor.start(&[])?;
+    Ok(format!("ann visits dan{}", removal(is_removed)))
+}
+
+/// Bob shares a folder at Ann's, and then pastes Dan's command, which names none.
+pub(super) fn bob_at_dans(home: &mut Home) -> Result<String> {
+    join(home, BOB)?;
+    keep_song(&home.ann, &mut home.party, &home.gifts.bob)?;
+    let bob = &mut home.friends[BOB];
+    let neighbor = &mut home.neighbor;
+    bob.quit()?;
+    arrive(bob, &neighbor.dan, &mut neighbor.party, None)?;
+    remove_machine(bob, &neighbor.dan, &mut neighbor.party)?;
+    bob.quit()?;
+    // A machine is a member of one other party at a time.
+    remove(home, BOB)?;
+    Ok("bob goes from ann's party to dan's, and both remove his machine".to_owned())
+}
+
+fn arrive(
+    visitor: &mut Laptop,
+    host: &Laptop,
+    party: &mut Party,
+    gift: Option<&Gift>,
+) -> Result<()> {
+    start_visitor(visitor, host, party, gift)?;
+    visitor.wait_for_link()?;
+    party.admit(visitor)?;
+    party.check_songs(host)?;
+    party.check_rights(host)?;
+    // A folder is a source before its songs have been scanned.
+    let node = eventually(|| node_of(visitor, host))?;
+    let status = host.jam(&["library", "status"])?.pop().unwrap_or_default();
+    let mut sources = status["sources"].as_array().context("no sources")?.clone();
+    sources.retain(|source| source["node"] == node["id"]);
+    let named = usize::from(gift.is_some());
+    ensure!(sources.len() <= named, "{} named {named} folders: {sources:?}", visitor.name);
+    Ok(())
+}
+
+/// The host plays a song of the folder, which copies it, and saves it.
+fn keep_song(host: &Laptop, party: &mut Party, gift: &Gift) -> Result<()> {
+    let kept = party.playlists.get(FROM_FRIENDS).map_or(0, Vec::len);
+    let title = gift.titles.get(kept).context("no song is left")?;
+    let mut found = songs(host, &["songs", "--limit=1000"])?.into_iter();
+    let song = found.find(|song| song.1 == *title).with_context(|| format!("no {title}"))?;
+    eventually(|| host.jam(&["add", &song.0, "--now"]))?;
+    party.save(host, FROM_FRIENDS, song)
+}
+
+/// A machine's row in the status of the host's cluster.
+fn node_of(machine: &Laptop, host: &Laptop) -> Result<Value> {
+    let status = host.jam(&["cluster", "status"])?.pop().unwrap_or_default();
+    let mut nodes = status["nodes"].as_array().into_iter().flatten();
+    let node = nodes.find(|node| node["name"] == machine.name).cloned();
+    node.with_context(|| format!("{} is not a member: {status}", machine.name))
+}
+
+fn removal(is_removed: bool) -> &'static str {
+    if is_removed { ", who then removes the machine" } else { "" }
+}
