@@ -138,15 +138,18 @@ impl ClusterService {
         let stays = |it: &&Member| it.voter && it.place != request.node && !is_vacant(it.place);
         let voters: Vec<&Member> = members.iter().filter(stays).collect();
         let mut reports = self.inspect_all().await.reports;
+        let is_leaving = |id| members.iter().any(|it| it.id == id && it.place == request.node);
+        let is_running = reports.iter().any(|report| is_leaving(report.id));
         reports.retain(|report| voters.iter().any(|voter| voter.id == report.id));
         // One that can't write its log would not help to commit.
         reports.retain(|report| report.stall.is_none());
         // The log rejects a removal that relies on a replaced node.
         self.group.read(|shard| reports.retain(|report| !shard.is_superseded(report.id)));
         // They need only what a vote needs if the rest can still be copied: from one of them, or from the folders that stay.
+        // Nor does waiting bring the rest from a node that is off. Its deferred copies are like its songs without a copy.
         let state = self.group.read(Shard::clone);
         let keeps_folders = state.library().sources().all(|(_, it)| it.node != request.node);
-        if keeps_folders || reports.iter().any(|report| report.songs_missing == 0) {
+        if keeps_folders || !is_running || reports.iter().any(|report| report.songs_missing == 0) {
             for report in reports.iter_mut().filter(|report| report.songs_missing > 0) {
                 let Some(voter) = voters.iter().find(|it| it.id == report.id) else { continue };
                 let essential = self.rebalancer().report_of(voter, committed).await;
@@ -234,8 +237,8 @@ fn judge_staying(
                 format!(" (among them: {})", named.join("; "))
             };
             return Err(ApiError::TooFewCopies(format!(
-                "node {other} lacks {} files of songs{among}, and node {place} may have the only copies; nothing was changed. Wait \
-                 until `jam cluster check` finds none missing, or accept their loss with --force",
+                "node {other} lacks {} files of songs{among}, and node {place} may have the only copies; nothing was changed. Keep \
+                 node {place} running until `jam cluster check` finds none missing, or accept their loss with --force",
                 report.songs_missing
             )));
         }
