@@ -45,9 +45,18 @@ impl KnownRooms {
 
     /// Those of every cluster.
     pub fn all(state_dir: &Path) -> Vec<KnownRoom> {
+        Self::by_cluster(state_dir).into_iter().flatten().collect()
+    }
+
+    /// The room that was used last in each cluster.
+    pub(super) fn last_of_each(state_dir: &Path) -> Vec<KnownRoom> {
+        Self::by_cluster(state_dir).iter().filter_map(|rooms| rooms.first().cloned()).collect()
+    }
+
+    fn by_cluster(state_dir: &Path) -> Vec<Vec<KnownRoom>> {
         let Ok(files) = fs::read_dir(state_dir.join("rooms")) else { return Vec::new() };
         let texts = files.flatten().filter_map(|file| fs::read(file.path()).ok());
-        texts.flat_map(|text| serde_json::from_slice::<Vec<_>>(&text).unwrap_or_default()).collect()
+        texts.filter_map(|text| serde_json::from_slice(&text).ok()).collect()
     }
 
     /// The room that was used last.

@@ -1,5 +1,6 @@
 //! Learns the names of the user's rooms from the cluster, on a new device or after a restore.
 
+use jam_proto::ids::RoomCode;
 use jam_proto::room::Room;
 use jam_proto::wire::v1 as wire;
 
@@ -35,4 +36,24 @@ pub(super) async fn learn(
         }
     }
     Some(())
+}
+
+/// The default room from before a recovery or a restore, which keeps the rooms but changes the cluster's id. It looks among the
+/// rooms that the cluster lists, because the code of another cluster's room must not be sent to this one.
+pub(super) async fn former_default(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+) -> Option<RoomCode> {
+    let mut defaults = KnownRooms::last_of_each(&options.state_dir().ok()?);
+    if defaults.is_empty() {
+        return None;
+    }
+    let listed = cluster.ask("the rooms", async |node, _| {
+        node.rooms().stale_rooms(wire::ListRoomsRequest {}).await
+    });
+    let rooms = listed.await.ok()?.rooms;
+    defaults.retain(|default| rooms.iter().any(|room| room.code == default.room));
+    let first = defaults.first()?;
+    let is_only = defaults.iter().all(|default| default.room == first.room);
+    RoomCode::parse(&first.room).ok().filter(|_| is_only)
 }

@@ -132,7 +132,10 @@ impl Target {
     ) -> Result<Self, Failure> {
         let room = match &options.default_room {
             Some(word) => Some(named(options, known.as_ref(), word)?),
-            None => known.as_ref().and_then(KnownRooms::last),
+            None => match known.as_ref().and_then(KnownRooms::last) {
+                Some(last) => Some(last),
+                None => own_rooms::former_default(options, &mut cluster).await,
+            },
         };
         if let Some(room) = room {
             return Ok(Self { cluster, room, known });
