@@ -93,6 +93,10 @@ pub enum Denial {
     TooManyInvites,
     #[error("the limit of {1} {0} is reached; {advice}", advice = advice_for(.0))]
     Full(&'static str, usize),
+    #[error(
+        "this device is logged out here, because its login is from another cluster; run `jam login`, or `jam logout` to go on without a login"
+    )]
+    OtherCluster,
 }
 
 fn advice_for(unit: &str) -> String {
@@ -138,7 +142,7 @@ impl Denial {
             Self::OwnerStays | Self::UnbanFirst | Self::PrivateNeedsLogins => ErrorCode::Invalid,
             Self::TokenExpired => ErrorCode::TokenExpired,
             Self::Behind => ErrorCode::Behind,
-            Self::LoggedOut | Self::Stolen => ErrorCode::LoggedOut,
+            Self::LoggedOut | Self::Stolen | Self::OtherCluster => ErrorCode::LoggedOut,
             Self::WrongPassword => ErrorCode::WrongPassword,
             Self::NameTaken => ErrorCode::NameTaken,
             Self::InviteVoid => ErrorCode::InviteVoid,

@@ -4,6 +4,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use jam_proto::error_code::{ErrorCode, ErrorKind, never_sent};
+use jam_proto::people::Denial;
 use tonic::{Code, Status};
 
 /// Why one attempt at a call failed.
@@ -42,6 +43,11 @@ impl CallError {
             _ if never_sent(status) => Self::new(ErrorCode::Unreachable, message),
             _ => Self::new(ErrorCode::Unknown, message),
         }
+    }
+
+    /// Whether the node belongs to another cluster than the login. Its code is `logged_out`, which scripts rely on.
+    pub(crate) fn is_from_other_cluster(&self) -> bool {
+        self.message == Denial::OtherCluster.to_string()
     }
 
     /// What it says about the request.

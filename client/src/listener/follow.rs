@@ -17,6 +17,7 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use jam_link::Address;
 use jam_link::Backoff;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Event;
@@ -80,6 +81,8 @@ pub struct Follower {
     /// Whether the next watch must start from a snapshot, because the received events could not be applied.
     start_over: bool,
     was_following: bool,
+    /// The address that sent the room last.
+    last: Option<Address>,
     /// Whether it has been reported that the followed node is outdated and no other is better.
     reported_outdated: bool,
 }
@@ -87,7 +90,13 @@ pub struct Follower {
 impl Follower {
     /// Creates a follower, which does nothing until [`Self::run`] is awaited.
     pub fn new(config: FollowConfig) -> Self {
-        Self { config, start_over: false, was_following: false, reported_outdated: false }
+        Self {
+            config,
+            start_over: false,
+            was_following: false,
+            last: None,
+            reported_outdated: false,
+        }
     }
 
     /// Follows the room. Returns only if the nodes refuse it before it was ever received, or refuse it permanently.
@@ -127,6 +136,7 @@ impl Follower {
                 after_revision: if self.start_over { 0 } else { known },
                 level: FeatureLevel::CURRENT.0,
             },
+            last: self.last.clone(),
         }
     }
 
@@ -211,6 +221,7 @@ impl Follower {
 
     /// Publishes which node sends the room, and returns why the room may be out of date, if it may be.
     fn publish_followed(&mut self, watch: &Watch, now: Instant) -> Option<Outdated> {
+        self.last = Some(watch.address.clone());
         let outdated = watch.freshness.outdated(self.config.commits.due(now));
         let followed = Followed { node: watch.node, outdated };
         if self.config.followed.load().as_deref() != Some(&followed) {

@@ -14,6 +14,7 @@ use jam_client::net::news::{News, Outdated, Reporter};
 use jam_link::{Address, Bearer};
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::{Revision, RoomCode};
+use jam_proto::people::Denial;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1 as wire;
@@ -30,6 +31,8 @@ use wire::watch_message::Kind;
 struct Scripted {
     /// Streams stay open once all is said.
     stays: bool,
+    /// Answers a watch for which nothing is written down.
+    denial: Option<Denial>,
     watches: Arc<Mutex<VecDeque<Vec<Kind>>>>,
     asked_after: Arc<Mutex<Vec<u64>>>,
 }
@@ -58,7 +61,10 @@ impl Rooms for Scripted {
     ) -> Result<Response<Self::WatchStream>, Status> {
         self.asked_after.lock().expect("held shortly").push(request.into_inner().after_revision);
         let script = self.watches.lock().expect("held shortly").pop_front();
-        let script = script.ok_or_else(|| Status::unavailable("nothing more to say"))?;
+        let script = script.ok_or_else(|| match self.denial {
+            Some(denial) => denial.code().status(denial.to_string()),
+            None => Status::unavailable("nothing more to say"),
+        })?;
         let said = script.into_iter().map(|kind| Ok(wire::WatchMessage { kind: Some(kind) }));
         let said = stream::iter(said);
         Ok(Response::new(match self.stays {
@@ -190,6 +196,47 @@ async fn a_room_is_followed_through_lost_connections_without_gap_repeat_or_rewin
     following.abort();
 }
 
+/// Follows a node that sends the room once, beside a second node, until `is_done`. Returns the failure that ended it sooner.
+async fn outage(home: Scripted, other: Scripted, is_done: impl Fn() -> bool) -> Option<String> {
+    home.watches.lock().expect("held shortly").push_back(vec![hello(1), snapshot(2)]);
+    let addresses = vec![home.start().await, other.start().await];
+    let (reporter, _news) = Reporter::new();
+    let follower = Follower::new(FollowConfig {
+        nodes: NodeDirectory::new(Dialer::new(World::real(), Bearer::default()), addresses),
+        cluster: Vec::new(),
+        code: code(),
+        room: Arc::default(),
+        followed: Arc::default(),
+        commits: Arc::default(),
+        way: way(),
+        reporter,
+    });
+    let done = async {
+        let mut poll = tokio::time::interval(std::time::Duration::from_millis(10));
+        while !is_done() {
+            poll.tick().await;
+        }
+    };
+    tokio::select! {
+        failure = follower.run() => Some(failure.code().to_string()),
+        () = done => None,
+    }
+}
+
+#[tokio::test]
+async fn a_member_that_now_runs_another_cluster_does_not_end_the_room() {
+    let refusing = |denial| Scripted { denial: Some(denial), ..Scripted::default() };
+    let left = refusing(Denial::OtherCluster);
+    let asked = left.asked_after.clone();
+    let is_asked_again = || asked.lock().expect("held shortly").len() > 2;
+    assert_eq!(outage(Scripted::default(), left, is_asked_again).await, None);
+
+    let restored = outage(refusing(Denial::OtherCluster), Scripted::default(), || false).await;
+    assert_eq!(restored.as_deref(), Some("logged_out"));
+    let revoked = outage(Scripted::default(), refusing(Denial::LoggedOut), || false).await;
+    assert_eq!(revoked.as_deref(), Some("logged_out"));
+}
+
 /// Nobody knows the time here.
 fn way() -> Arc<Way> {
     Arc::new(Way::new(World::real().clock, Arc::default()))
@@ -213,7 +260,7 @@ async fn told(
 ) -> Vec<String> {
     let node = |script: &[Kind]| {
         let watches = Arc::new(Mutex::new(std::iter::repeat_n(script.to_vec(), 9).collect()));
-        Scripted { stays: true, watches, asked_after: Arc::default() }.start()
+        Scripted { stays: true, watches, ..Scripted::default() }.start()
     };
     let dialer = Dialer::new(World::real(), Bearer::default());
     let nodes = NodeDirectory::new(dialer, vec![node(&first).await]);

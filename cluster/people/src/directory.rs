@@ -142,7 +142,7 @@ impl Directory {
         let key_of = |node| self.group.read(|shard| shard.key_of(node));
         self.verifier.verify(token, key_of).map_err(|why| match why {
             TokenError::Foreign if self.is_of_kept_login(token) => Denial::TokenExpired,
-            TokenError::Foreign => Denial::LoggedOut,
+            TokenError::Foreign => Denial::OtherCluster,
             // Its node may have been replaced. An honest client gets another token.
             TokenError::BadSignature(said) => {
                 self.group.read(|shard| said.unless_behind(shard, Denial::TokenExpired))

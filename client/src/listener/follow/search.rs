@@ -53,6 +53,8 @@ pub(super) struct Search {
     pub commits: Arc<Commits>,
     /// The request that is sent to every node.
     pub request: wire::WatchRequest,
+    /// The address that sent the room last.
+    pub last: Option<Address>,
 }
 
 impl Search {
@@ -117,6 +119,13 @@ impl Search {
         }
     }
 
+    /// Whether a member's machine now runs a cluster of its own, which must not end the music during an outage. Another cluster at
+    /// the address that sent the room has replaced this one, as after a restore.
+    fn has_left(&self, address: &Address, refusal: &tonic::Status) -> bool {
+        let is_elsewhere = self.last.as_ref().is_some_and(|last| last != address);
+        is_elsewhere && CallError::of(refusal).is_from_other_cluster()
+    }
+
     async fn ask(&self, address: Address) -> Result<Watch, Ended> {
         let dialed = self.nodes.dialer().dial_stream(&address, HOME).await;
         let (connection, client) =
@@ -130,6 +139,9 @@ impl Search {
         };
         let (first, stream) = match timeout(FIRST_ANSWER_TIMEOUT, greeted).await {
             Ok(Ok(greeted)) => greeted,
+            Ok(Err(status)) if self.has_left(&address, &status) => {
+                return Err(Ended::Lost(format!("{address} now belongs to another cluster")));
+            }
             Ok(Err(status)) => return Err(ended(&status)),
             Err(_) => return Err(Ended::Lost("the node does not answer".into())),
         };
