@@ -15,7 +15,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { runner: macos-14, target: aarch64-macos }
+          - { runner: macos-15, target: aarch64-macos }
           - { runner: windows-2022, target: x86_64-windows }
     runs-on: ${{ matrix.runner }}
     steps:
