@@ -46,6 +46,10 @@ impl Http {
             }
             response.body_mut().extend_from_slice(&chunk);
         }
+        // Authentik without a signing key sends this as its key set. No other response is valid in either form.
+        if response.body().iter().filter(|byte| !byte.is_ascii_whitespace()).eq(b"{}") {
+            *response.body_mut() = br#"{"keys":[]}"#.to_vec();
+        }
         Ok(response)
     }
 }

@@ -28,6 +28,14 @@ use self::http::{Http, is_protected};
 /// How long a signing key that the provider has withdrawn is still accepted.
 const METADATA_LIFETIME: Duration = Duration::from_secs(300);
 const ISSUER_BYTES_MAX: usize = 256;
+/// Parts of the messages of `openidconnect`, whose types do not tell these errors from others, and the advice for each.
+const ADVICE: [(&str, &str); 2] = [
+    ("found 5 parts", "the ID token is encrypted, so remove the encryption key at the provider"),
+    (
+        "symmetric signatures are disallowed",
+        "choose a signing key at the provider, or set --oidc-client-secret-file",
+    ),
+];
 
 type Client = CoreClient<
     EndpointSet,
@@ -203,7 +211,7 @@ impl Provider {
         let verifier = client.id_token_verifier().set_other_audience_verifier_fn(|_| true);
         let nonce = Nonce::new(attempt.derive("nonce"));
         let claims =
-            token.claims(&verifier, &nonce).map_err(|error| Error::Rejected(describe(&error)))?;
+            token.claims(&verifier, &nonce).map_err(|error| Error::Rejected(explain(&error)))?;
         match claims.authorized_party() {
             Some(party) if *party == self.client_id => Ok(claims.clone()),
             None if claims.audiences().len() == 1 => Ok(claims.clone()),
@@ -259,7 +267,16 @@ impl fmt::Debug for Provider {
 }
 
 fn unavailable(error: impl std::error::Error) -> Error {
-    Error::Unavailable(describe(&error))
+    Error::Unavailable(explain(&error))
+}
+
+/// Adds what to do to an error that a setting of the provider causes.
+fn explain(error: &dyn std::error::Error) -> String {
+    let why = describe(error);
+    match ADVICE.iter().find(|(sign, _)| why.contains(sign)) {
+        Some((_, advice)) => format!("{why}; {advice}"),
+        None => why,
+    }
 }
 
 fn describe(error: &dyn std::error::Error) -> String {

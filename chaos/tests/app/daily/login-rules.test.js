@@ -1,7 +1,7 @@
 // What approvals and single sign-on refuse, through the web API of three nodes.
 
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
+import { createHmac, randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { CLIENT_SECRET, Provider } from '../provider.js';
@@ -147,4 +147,32 @@ test('a new signing key counts as soon as it is published', async () => {
   await assert.rejects(finish(await authorize('ann')), /could not be verified/);
   provider.faults = {};
   assert.equal((await finish(await authorize('ann'))).login.person.name, 'Ann');
+});
+
+test('a provider without a signing key signs with the secret, as Authentik does', async () => {
+  const discovery = '/.well-known/openid-configuration';
+  const metadata = await (await fetch(provider.issuer + discovery)).json();
+  /** @param {object} value */
+  const send = (value) => (response) =>
+    response.setHeader('content-type', 'application/json').end(JSON.stringify(value));
+  /** @param {string} key What the ID token is signed with. */
+  const logIn = async (key) => {
+    const secret = hex(32);
+    const { url } = await post(0, 'session/oidc', stranger, { action: 'begin', secret });
+    const { state, nonce } = Object.fromEntries(new URL(url).searchParams);
+    const iat = Math.floor(Date.now() / 1000);
+    const claims = { iss: provider.issuer, sub: 'ann', aud: 'jam', iat, exp: iat + 300, nonce };
+    const text = [{ alg: 'HS256' }, claims]
+      .map((it) => Buffer.from(JSON.stringify(it)).toString('base64url'))
+      .join('.');
+    const signature = createHmac('sha256', key).update(text).digest('base64url');
+    provider.faults = {
+      [discovery]: send({ ...metadata, id_token_signing_alg_values_supported: ['HS256'] }),
+      '/jwks': send({}),
+      '/token': send({ access_token: 'a', token_type: 'bearer', id_token: `${text}.${signature}` }),
+    };
+    return finish({ action: 'finish', secret, state, code: hex(8), attempt: hex(32) });
+  };
+  await assert.rejects(logIn('another secret'), /could not be verified/);
+  assert.equal((await logIn(CLIENT_SECRET)).login.person.name, 'Ann');
 });
