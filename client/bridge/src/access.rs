@@ -1,9 +1,9 @@
 //! Which addresses may connect, and how often.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use if_addrs::{IfAddr, Interface};
 use ipnet::IpNet;
 use socket2::{Domain, SockRef, Socket, Type};
 use tokio::net::{TcpListener, TcpStream};
@@ -22,41 +22,57 @@ const SEND_BUFFER_BYTES: usize = 64 << 10;
 
 /// This machine's addresses with their prefixes, without tunnels. Read each time, because a laptop changes networks.
 pub(crate) fn subnets() -> Vec<IpNet> {
-    let mut interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    interfaces.retain(|interface| !interface.is_loopback() && !interface.is_p2p());
-    interfaces.sort_by_key(|interface| (!interface.is_oper_up(), interface.index));
-    let subnet = |interface: Interface| match interface.addr {
-        IfAddr::V4(address) => IpNet::new(address.ip.into(), address.prefixlen).ok(),
-        IfAddr::V6(address) => IpNet::new(address.ip.into(), address.prefixlen).ok(),
-    };
-    interfaces.into_iter().filter_map(subnet).collect()
+    jam_lan::addresses().iter().filter(|it| !it.is_p2p).map(|it| it.subnet).collect()
 }
 
-fn is_private(address: IpAddr) -> bool {
-    match address {
-        IpAddr::V4(address) => address.is_private() || address.is_link_local(),
-        IpAddr::V6(address) => address.is_unique_local() || address.is_unicast_link_local(),
-    }
-}
-
-/// A public subnet is not trusted: a rented server shares it with strangers.
+/// A public IPv4 subnet is not trusted, because a rented server shares it with other customers. With IPv6, homes have public
+/// prefixes too.
 pub(crate) fn is_allowed(config: &Config, subnets: &[IpNet], peer: IpAddr) -> bool {
     let peer = peer.to_canonical();
     let within = |networks: &[IpNet]| networks.iter().any(|network| network.contains(&peer));
-    peer.is_loopback() || within(&config.allow_networks) || (is_private(peer) && within(subnets))
+    let is_local = match peer {
+        IpAddr::V4(ip) if ip.is_private() || ip.is_link_local() => within(subnets),
+        IpAddr::V4(ip) => ip.is_loopback(),
+        IpAddr::V6(_) => jam_lan::is_neighbor(peer, subnets.iter().copied()),
+    };
+    is_local || within(&config.allow_networks)
 }
 
 /// The address at which devices most likely reach this machine.
-pub(crate) fn own_address(bind: IpAddr) -> IpAddr {
-    if !bind.is_unspecified() {
-        return bind;
-    }
-    let addresses = subnets().into_iter().map(|subnet| subnet.addr()).filter(IpAddr::is_ipv4);
-    addresses.min_by_key(|address| !is_private(*address)).unwrap_or(Ipv4Addr::LOCALHOST.into())
+pub(crate) fn own_address(config: &Config) -> IpAddr {
+    config.scope().address().unwrap_or(match config.bind {
+        IpAddr::V4(_) => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
+    })
 }
 
-/// Listens on `port`. For 0, the last run's port is preferred to any other.
-pub(crate) fn listen(address: IpAddr, port: u16, last: Option<u16>) -> Result<TcpListener, Error> {
+/// The sockets of one port.
+pub(crate) struct Listener {
+    pub port: u16,
+    main: TcpListener,
+    ipv6: Option<TcpListener>,
+}
+
+impl Listener {
+    /// For port 0, the last run's port is preferred to any other.
+    pub fn open(config: &Config, port: u16, last: Option<u16>) -> Result<Self, Error> {
+        let main = listen(config.bind, port, last)?;
+        let port = main.local_addr()?.port();
+        let has_ipv6 = config.local_ipv6 && config.bind == Ipv4Addr::UNSPECIFIED;
+        let ipv6 = if has_ipv6 { jam_lan::listen_ipv6(port) } else { None };
+        Ok(Self { port, main, ipv6 })
+    }
+
+    async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
+        let Some(ipv6) = &self.ipv6 else { return self.main.accept().await };
+        tokio::select! {
+            accepted = self.main.accept() => accepted,
+            accepted = ipv6.accept() => accepted,
+        }
+    }
+}
+
+fn listen(address: IpAddr, port: u16, last: Option<u16>) -> Result<TcpListener, Error> {
     if let (0, Some(last)) = (port, last) {
         match listen(address, last, None) {
             Ok(listener) => return Ok(listener),
@@ -77,12 +93,9 @@ pub(crate) fn listen(address: IpAddr, port: u16, last: Option<u16>) -> Result<Tc
 }
 
 /// Serves each permitted connection in a task, and closes the others unread.
-pub(crate) async fn accept<F>(
-    listener: TcpListener,
-    config: &Config,
-    serve: impl Fn(TcpStream) -> F,
-) where
-    F: Future<Output = std::io::Result<()>> + Send + 'static,
+pub(crate) async fn accept<F>(listener: Listener, config: &Config, serve: impl Fn(TcpStream) -> F)
+where
+    F: Future<Output = io::Result<()>> + Send + 'static,
 {
     let mut open: Vec<(IpAddr, JoinHandle<()>)> = Vec::new();
     let mut warned = false;
@@ -108,7 +121,7 @@ pub(crate) async fn accept<F>(
             let served = serve(socket);
             let task = tokio::spawn(async move {
                 match served.await {
-                    Err(error) if error.kind() == std::io::ErrorKind::TimedOut => {
+                    Err(error) if error.kind() == io::ErrorKind::TimedOut => {
                         tracing::warn!("disconnected {peer}: it fell behind or did not respond");
                     }
                     Err(error) => tracing::debug!(%peer, %error, "a device's connection ended"),

@@ -6,6 +6,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use ipnet::IpNet;
+use jam_lan::Scope;
 
 use crate::error::Error;
 
@@ -26,7 +27,9 @@ pub struct Config {
     pub buffer: Duration,
     /// The address to listen on; all IPv4 addresses by default. On loopback, nothing is announced or searched for.
     pub bind: IpAddr,
-    /// Networks to accept besides loopback and this machine's private subnets.
+    /// Whether to listen on all IPv6 addresses too while [`Self::bind`] is `0.0.0.0`; on by default.
+    pub local_ipv6: bool,
+    /// Networks to accept besides loopback, this machine's private IPv4 subnets and its IPv6 prefixes.
     pub allow_networks: Vec<IpNet>,
     /// Whether Snapcast clients play without approval, unless they were turned off. Never applies to renderers.
     pub allow_all: bool,
@@ -67,6 +70,7 @@ impl Config {
             state_file: state_file.into(),
             buffer: Duration::from_millis(500),
             bind: Ipv4Addr::UNSPECIFIED.into(),
+            local_ipv6: true,
             allow_networks: Vec::new(),
             allow_all: false,
             to: Vec::new(),
@@ -82,6 +86,10 @@ impl Config {
             pipe: None,
             ffmpeg: "ffmpeg".into(),
         }
+    }
+
+    pub(crate) fn scope(&self) -> Scope {
+        Scope::new(self.bind, self.local_ipv6)
     }
 
     pub(crate) fn buffer_ms(&self) -> i32 {

@@ -99,7 +99,7 @@ impl Bridge {
     /// Where Snapcast clients connect, with [`Config::snapcast`].
     pub fn snapcast_address(&self) -> Option<SocketAddr> {
         let port = *self.context.snapcast_port.get()?;
-        Some(SocketAddr::new(access::own_address(self.context.config.bind), port))
+        Some(SocketAddr::new(access::own_address(&self.context.config), port))
     }
 
     /// Closes every connection and port, and waits for that. Devices that are on play again after the next start.

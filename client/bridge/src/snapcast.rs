@@ -3,13 +3,11 @@
 pub(crate) mod message;
 mod session;
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
-use mdns_sd::{IfKind, ServiceDaemon, ServiceInfo};
-use tokio::net::TcpListener;
+use jam_lan::{Announcement, Service};
 
-use crate::access;
+use crate::access::{self, Listener};
 use crate::config::Config;
 use crate::error::Error;
 use crate::protocol::{Context, Protocol};
@@ -17,7 +15,7 @@ use crate::protocol::{Context, Protocol};
 const DEFAULT_PORT: u16 = 1704;
 
 pub(crate) struct Snapcast {
-    listener: TcpListener,
+    listener: Listener,
     _announcement: Option<Announcement>,
 }
 
@@ -31,14 +29,11 @@ impl Protocol for Snapcast {
     fn open(context: &Context) -> Result<Self, Error> {
         let (config, saved) = (&context.config, context.registry.table().saved.clone());
         let port = config.snapcast_port.or(saved.snapcast_port).unwrap_or(DEFAULT_PORT);
-        let listener = access::listen(config.bind, port, saved.snapcast_port)?;
-        let port = listener.local_addr()?.port();
+        let listener = Listener::open(config, port, saved.snapcast_port)?;
+        let port = listener.port;
         context.registry.save(|saved| saved.snapcast_port = Some(port))?;
         context.snapcast_port.get_or_init(|| port);
-        let announcement = announce(&saved.label(), config.bind, port).unwrap_or_else(|error| {
-            tracing::warn!(%error, "can't announce the bridge; give Snapcast clients its address");
-            None
-        });
+        let announcement = announce(&saved.label(), config, port);
         Ok(Self { listener, _announcement: announcement })
     }
 
@@ -48,30 +43,12 @@ impl Protocol for Snapcast {
     }
 }
 
-/// Answers mDNS queries until it is dropped.
-struct Announcement(ServiceDaemon);
-
-fn announce(name: &str, bind: IpAddr, port: u16) -> mdns_sd::Result<Option<Announcement>> {
-    if bind.is_loopback() {
-        return Ok(None);
-    }
-    let daemon = Announcement(ServiceDaemon::new()?);
-    daemon.0.disable_interface(vec![IfKind::LoopbackV4, IfKind::LoopbackV6])?;
-    if bind.is_ipv4() {
-        daemon.0.disable_interface(IfKind::IPv6)?;
-    }
-    let fixed = Some(bind).filter(|address| !address.is_unspecified());
-    let host = format!("{name}.local.");
-    let service =
-        ServiceInfo::new("_snapcast._tcp.local.", name, &host, fixed.as_slice(), port, None)?;
-    daemon.0.register(if fixed.is_some() { service } else { service.enable_addr_auto() })?;
-    Ok(Some(daemon))
-}
-
-impl Drop for Announcement {
-    fn drop(&mut self) {
-        if let Err(error) = self.0.shutdown() {
-            tracing::debug!(%error, "can't end the mDNS announcement");
-        }
-    }
+fn announce(host: &str, config: &Config, port: u16) -> Option<Announcement> {
+    // Snapdroid resolves only instances whose name starts like this.
+    let instance = format!("Snapcast {host}");
+    let service = Service { kind: "_snapcast._tcp", instance: &instance, host, port, text: &[] };
+    Announcement::start(service, config.scope()).unwrap_or_else(|error| {
+        tracing::warn!(%error, "can't announce the bridge; give Snapcast clients its address");
+        None
+    })
 }

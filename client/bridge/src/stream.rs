@@ -12,10 +12,10 @@ use std::sync::Arc;
 
 use constant_time_eq::constant_time_eq;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::access::{self, TIMEOUT};
+use crate::access::{self, Listener, TIMEOUT};
 use crate::config::{Config, Format, Length};
 use crate::device::Kind;
 use crate::error::Error;
@@ -29,7 +29,7 @@ pub(crate) const TITLE_CHARS_MAX: usize = 250;
 pub(crate) const DLNA_FEATURES: &str =
     "DLNA.ORG_OP=00;DLNA.ORG_CI=0;DLNA.ORG_FLAGS=01700000000000000000000000000000";
 
-pub(crate) struct Stream(TcpListener);
+pub(crate) struct Stream(Listener);
 
 impl Protocol for Stream {
     const THREAD: &str = "jam-stream";
@@ -40,8 +40,8 @@ impl Protocol for Stream {
 
     fn open(context: &Context) -> Result<Self, Error> {
         let (config, last) = (&context.config, context.registry.table().saved.stream_port);
-        let listener = access::listen(config.bind, config.stream_port.unwrap_or(0), last)?;
-        let port = listener.local_addr()?.port();
+        let listener = Listener::open(config, config.stream_port.unwrap_or(0), last)?;
+        let port = listener.port;
         context.registry.save(|saved| saved.stream_port = Some(port))?;
         context.stream_port.get_or_init(|| port);
         Ok(Self(listener))
@@ -56,7 +56,7 @@ pub(crate) fn urls(context: &Context) -> Vec<(Format, String)> {
     let Some(port) = context.stream_port.get().filter(|_| context.config.stream) else {
         return Vec::new();
     };
-    let address = SocketAddr::new(access::own_address(context.config.bind), *port);
+    let address = SocketAddr::new(access::own_address(&context.config), *port);
     let secret = context.registry.table().saved.secret.clone();
     let formats = Format::ALL.into_iter().filter(|format| context.audio.offers(*format));
     formats.map(|it| (it, format!("http://{address}/{secret}/room.{}", it.extension()))).collect()

@@ -162,6 +162,17 @@ fn only_private_local_subnets_and_named_networks_are_allowed() {
     assert_eq!(["192.168.2.9", "203.0.113.6", "10.8.1.1", "fd00::1"].map(allowed), [false; 4]);
 }
 
+#[test]
+fn ipv6_peers_are_allowed_on_own_prefixes_and_named_networks() {
+    let network = |text: &str| text.parse().expect("a network");
+    let mut config = Config::new("", "");
+    config.allow_networks.push(network("2001:db8:9::/48"));
+    let subnets = ["2001:db8::5/64", "fd00::5/64"].map(network);
+    let allowed = |ip: &str| access::is_allowed(&config, &subnets, ip.parse().expect("an address"));
+    assert_eq!(["2001:db8::9", "fd00::9", "fe80::9", "2001:db8:9::1"].map(allowed), [true; 4]);
+    assert_eq!(["2001:db8:1::9", "fd00:1::9"].map(allowed), [false; 2]);
+}
+
 #[tokio::test]
 async fn names_are_single_spaced_sorted_by_number_and_awaited_until_seen() {
     let rig = Rig::new(|config| config.to = vec!["room 2".into(), "Typo".into()]);

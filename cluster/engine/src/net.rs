@@ -2,7 +2,6 @@
 
 pub mod credential;
 pub mod discovery;
-pub mod lan;
 pub mod peers;
 pub mod prefix;
 pub mod responses;

@@ -3,7 +3,7 @@
 //! A door for nodes has a runtime of its own, and Raft runs there as well: whatever clients do, they hold up no vote, no
 //! heartbeat and no log entry.
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -37,7 +37,7 @@ impl Doors {
     /// An address can't be listened on.
     pub async fn open(
         world: &World,
-        Startup { config, exceptions, max_connections, .. }: &Startup,
+        Startup { config, exceptions, max_connections, local_ipv6, .. }: &Startup,
         local: &Local,
         served: &Served,
         lines: &Arc<Lines>,
@@ -65,7 +65,7 @@ impl Doors {
             tls,
         };
         let mut doors = Self { serving: JoinSet::new(), apart: None };
-        let listener = listen(world.clone(), config.listen).await?;
+        let listener = listen(world.clone(), config.listen, *local_ipv6).await?;
         let serves = Serves {
             clients: true,
             nodes: config.peer_listen.is_none(),
@@ -74,7 +74,7 @@ impl Doors {
         let for_clients = rules(access.proxies.clone(), tls.for_clients());
         doors.serving.spawn(serve(listener, serves, for_clients));
         if let Some(at) = config.admin_listen {
-            let listener = listen(world.clone(), at).await?;
+            let listener = listen(world.clone(), at, false).await?;
             // Whatever scrapes metrics on this machine needs no certificate for that.
             let tls = tls.for_clients().filter(|_| !at.ip().is_loopback());
             let for_operators = rules(Proxies::default(), tls);
@@ -82,7 +82,7 @@ impl Doors {
         }
         if let Some(at) = config.peer_listen {
             let apart = world.apart("jam-nodes").context("can't start a thread for nodes")?;
-            let listener = run(apart.handle(), listen(world.clone(), at)).await?;
+            let listener = run(apart.handle(), listen(world.clone(), at, *local_ipv6)).await?;
             // Nodes reach each other without a proxy.
             let for_nodes = rules(Proxies::default(), tls.for_nodes());
             doors.serving.spawn_on(serve(listener, Serves::NODES, for_nodes), apart.handle());
@@ -113,6 +113,14 @@ impl Doors {
     }
 }
 
-async fn listen(world: World, at: SocketAddr) -> anyhow::Result<Box<dyn Listener>> {
-    world.net.listen(at).await.with_context(|| format!("can't listen on {at}"))
+async fn listen(
+    world: World,
+    at: SocketAddr,
+    local_ipv6: bool,
+) -> anyhow::Result<Box<dyn Listener>> {
+    let listener = world.net.listen(at).await.with_context(|| format!("can't listen on {at}"))?;
+    if local_ipv6 && at.ip() == Ipv4Addr::UNSPECIFIED {
+        return Ok(jam_lan::with_local_ipv6(listener, at.port()));
+    }
+    Ok(listener)
 }

@@ -1,10 +1,11 @@
 //! Searches for renderers by multicast (UPnP Device Architecture, section 1).
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use jam_lan::Address;
 use socket2::SockRef;
 use tokio::net::UdpSocket;
 use tokio::sync::mpsc;
@@ -14,9 +15,10 @@ use super::http::Location;
 use crate::access;
 use crate::config::Config;
 
-const GROUP: (Ipv4Addr, u16) = (Ipv4Addr::new(239, 255, 255, 250), 1900);
-const SEARCH: &[u8] = b"M-SEARCH * HTTP/1.1\r\nHOST: 239.255.255.250:1900\r\n\
-    MAN: \"ssdp:discover\"\r\nMX: 1\r\nST: urn:schemas-upnp-org:device:MediaRenderer:1\r\n\r\n";
+const PORT: u16 = 1900;
+const GROUP_V4: Ipv4Addr = Ipv4Addr::new(239, 255, 255, 250);
+/// The link-local group (annex A).
+const GROUP_V6: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 0xc);
 const ANSWER_BYTES_MAX: usize = 2048;
 /// For each search.
 const ANSWERS_MAX: usize = 1024;
@@ -27,12 +29,10 @@ pub(super) async fn search(config: Config, found: mpsc::Sender<Location>) {
     for seconds in [2, 2, 4].into_iter().chain(std::iter::repeat(10)) {
         let (end, subnets) = (Instant::now() + Duration::from_secs(seconds), access::subnets());
         let allowed = |address| access::is_allowed(&config, &subnets, address);
-        let searches = subnets.iter().filter_map(|subnet| {
-            let IpAddr::V4(own) = subnet.addr() else { return None };
-            let served =
-                (config.bind.is_unspecified() || config.bind == own) && allowed(own.into());
-            served.then(|| timeout_at(end, search_from(own, allowed, &found)))
-        });
+        let mut sources = config.scope().per_network();
+        sources.retain(|own| !own.is_p2p && allowed(own.ip()));
+        let searches =
+            sources.into_iter().map(|own| timeout_at(end, search_from(own, allowed, &found)));
         for result in join_all(searches).await {
             if let Ok(Err(error)) = result {
                 tracing::debug!(%error, "can't search a network for renderers");
@@ -43,14 +43,27 @@ pub(super) async fn search(config: Config, found: mpsc::Sender<Location>) {
 }
 
 async fn search_from(
-    own: Ipv4Addr,
+    own: Address,
     allowed: impl Fn(IpAddr) -> bool,
     found: &mpsc::Sender<Location>,
 ) -> io::Result<()> {
-    let socket = UdpSocket::bind((own, 0)).await?;
-    SockRef::from(&socket).set_multicast_if_v4(&own)?;
-    socket.set_multicast_ttl_v4(2)?;
-    socket.send_to(SEARCH, GROUP).await?;
+    let socket = UdpSocket::bind((own.ip(), 0)).await?;
+    let group = match own.ip() {
+        IpAddr::V4(ip) => {
+            SockRef::from(&socket).set_multicast_if_v4(&ip)?;
+            socket.set_multicast_ttl_v4(2)?;
+            SocketAddr::from((GROUP_V4, PORT))
+        }
+        IpAddr::V6(_) => {
+            SockRef::from(&socket).set_multicast_if_v6(own.index)?;
+            SocketAddr::from((GROUP_V6, PORT))
+        }
+    };
+    let search = format!(
+        "M-SEARCH * HTTP/1.1\r\nHOST: {group}\r\nMAN: \"ssdp:discover\"\r\nMX: 1\r\n\
+         ST: urn:schemas-upnp-org:device:MediaRenderer:1\r\n\r\n"
+    );
+    socket.send_to(search.as_bytes(), group).await?;
     let mut answer = [0; ANSWER_BYTES_MAX];
     for _ in 0..ANSWERS_MAX {
         let (length, sender) = socket.recv_from(&mut answer).await?;

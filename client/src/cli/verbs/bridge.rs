@@ -143,7 +143,7 @@ pub(crate) struct BridgeFlags {
     /// How much sound speakers buffer, from 200 to 2000; commands are heard about that much later
     #[arg(long, hide_short_help = true, value_name = "MS", default_value_t = 500, value_parser = value_parser!(u64).range(200..=2000))]
     buffer_ms: u64,
-    /// The address that speakers connect to [default: all, or that of --listen]
+    /// The address that speakers connect to [default: all of IPv4 and IPv6, or that of --listen]
     #[arg(long, hide_short_help = true, value_name = "IP")]
     pub bridge_address: Option<IpAddr>,
     /// Also accept speakers from this network, such as 10.0.5.0/24; may be repeated
@@ -205,6 +205,7 @@ impl BridgeFlags {
         }
         config.buffer = Duration::from_millis(self.buffer_ms);
         config.bind = self.bridge_address.unwrap_or(config.bind);
+        config.local_ipv6 = self.bridge_address.is_none();
         config.allow_all = self.allow_all;
         config.to = self.to.clone();
         config.snapcast = self.snapcast;

@@ -1,6 +1,6 @@
 //! The arguments of `jam host`.
 
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ pub(crate) struct HostArgs {
     /// Read that account's password from a file instead of asking for it
     #[arg(long, value_name = "FILE", requires = "subsonic")]
     pub subsonic_password_file: Option<PathBuf>,
-    /// The address to listen on; port 0 picks a free one
+    /// The address to listen on; port 0 picks a free one. The default also accepts IPv6 from this machine's own networks
     #[arg(long, value_name = "HOST:PORT", default_value = "0.0.0.0:7700", value_parser = socket)]
     pub listen: SocketAddr,
     /// The folder for the party's data [default: ~/.local/share/jam/host, or …/joined with --join]
@@ -124,6 +124,11 @@ impl HostArgs {
         }
         args.has_listen = matches.value_source("listen") != Some(ValueSource::DefaultValue);
         Ok(args)
+    }
+
+    /// Whether IPv6 is accepted beside `--listen`. An address that was given means just what it says.
+    pub fn local_ipv6(&self) -> bool {
+        !self.has_listen && self.listen.ip() == Ipv4Addr::UNSPECIFIED
     }
 
     pub fn validate(&self) -> Result<(), Failure> {

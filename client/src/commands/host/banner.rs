@@ -2,6 +2,7 @@
 
 use std::io::{IsTerminal, stdout};
 
+use jam_lan::Scope;
 use serde_json::{Value, json};
 
 use super::account;
@@ -65,6 +66,8 @@ fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
         UNENCRYPTED
     } else if party.args.listen.ip().is_loopback() {
         "This link works only on this machine, because --listen is a loopback address."
+    } else if reachable::is_local_only(&url) && misses_ipv6(party) {
+        "This network has only IPv6, so the link works only here. Leave out --listen to use IPv6."
     } else if reachable::is_local_only(&url) {
         "This machine has no network, so the link works only here. A new one follows once it has."
     } else {
@@ -81,6 +84,11 @@ fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
         text.insert_str(0, &code);
     }
     (object, text + warning)
+}
+
+fn misses_ipv6(party: &Party<'_>) -> bool {
+    let address = |local_ipv6| Scope::new(party.args.listen.ip(), local_ipv6).address();
+    address(party.args.local_ipv6()).is_none() && address(true).is_some()
 }
 
 async fn print(options: &Options, object: Value, text: String) {

@@ -80,6 +80,8 @@ pub(super) struct State {
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct LastRun {
     pub listen: SocketAddr,
+    #[serde(default)]
+    has_listen: bool,
     output: Option<String>,
     host: Option<String>,
     public_url: Vec<String>,
@@ -88,11 +90,13 @@ pub(super) struct LastRun {
 impl LastRun {
     pub fn of(args: &HostArgs, listen: SocketAddr) -> Self {
         let HostArgs { output, host, public_url, .. } = args.clone();
-        Self { listen, output, host, public_url }
+        Self { listen, has_listen: args.has_listen, output, host, public_url }
     }
 
     pub fn fill_in(&self, args: &mut HostArgs) {
         if !args.has_listen {
+            // Earlier releases saved only the address.
+            args.has_listen = self.has_listen || self.listen != args.listen;
             args.listen = self.listen;
         }
         args.output = args.output.take().or_else(|| self.output.clone());

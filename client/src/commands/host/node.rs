@@ -153,6 +153,7 @@ fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) ->
         }
     }
     command.arg(format!("--listen={listen}"));
+    command.args(args.local_ipv6().then_some("--local-ipv6"));
     command.args(["--exit-with-stdin", "--personal"]);
     // Other users of this machine can read arguments, but not the environment.
     command.envs(args.join.iter().map(|token| ("JAM_JOIN", token)));

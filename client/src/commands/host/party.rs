@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use jam_lan::Scope;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
@@ -113,20 +114,22 @@ impl<'a> Party<'a> {
 
     /// Where guests reach the node. After a change of network, it advertises its old address until it has a new one.
     async fn address(&self) -> Result<String, Failure> {
-        let (server, deadline) = (self.server(), Instant::now() + READDRESS_TIMEOUT);
-        while self.args.listen.ip().is_unspecified() && Instant::now() < deadline {
+        let server = self.server();
+        if !self.args.listen.ip().is_unspecified() {
+            return Ok(server);
+        }
+        let scope = Scope::new(self.args.listen.ip(), self.args.local_ipv6());
+        let deadline = Instant::now() + READDRESS_TIMEOUT;
+        while let Some(best) = scope.address() {
             let status = self.admin.find_for_operator().await?.status().clone();
             let own = status.nodes.iter().find(|node| node.id == status.answered_by);
-            let mut interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-            interfaces.retain(|interface| !interface.is_loopback());
-            if let Some(Ok(at)) = own.map(|node| node.address.parse::<SocketAddr>())
-                && interfaces.iter().any(|interface| interface.ip() == at.ip())
-                && server.ends_with(&format!(":{}", at.port()))
-            {
-                return Ok(at.to_string());
-            }
-            if interfaces.is_empty() {
-                break;
+            let advertised = own.and_then(|node| node.address.parse::<SocketAddr>().ok());
+            let usable = advertised.filter(|at| {
+                server.ends_with(&format!(":{}", at.port()))
+                    && jam_lan::addresses().iter().any(|address| address.ip() == at.ip())
+            });
+            if usable.is_some_and(|at| at.ip() == best) || Instant::now() >= deadline {
+                return Ok(usable.map_or(server, |at| at.to_string()));
             }
             sleep(SLOW_POLL).await;
         }

@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::future::pending;
+use std::net::Ipv6Addr;
 use std::time::Duration;
 
 use tokio::time::sleep;
@@ -31,7 +32,9 @@ pub(super) async fn run(party: &Party<'_>) -> Infallible {
 async fn serve(party: &Party<'_>) -> Result<(), Failure> {
     let Party { args, user, room, .. } = party;
     let mut flags = args.bridge.clone();
-    let listens_on = Some(args.listen.ip()).filter(|ip| !ip.is_unspecified());
+    // The bridge's own default has both families on every system.
+    let has_both_families = args.local_ipv6() || args.listen.ip() == Ipv6Addr::UNSPECIFIED;
+    let listens_on = (!has_both_families).then_some(args.listen.ip());
     flags.bridge_address = flags.bridge_address.or(listens_on);
     let target = Target::new(user, user.find().await?, room.clone());
     bridge::serve(user, target, &flags, true, pending()).await

@@ -7,13 +7,14 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 use jam_certs::ClusterName;
 use jam_engine::disk::identity;
-use jam_engine::net::lan;
+use jam_lan::Scope;
 use jam_link::Address;
 use jam_proto::wire::log::v1::Machine;
 use jam_world::{Disk, exists, system};
 
 use super::join_token::JoinToken;
 use super::node_file::{self, CA, FOUNDER, IDENTITY, NODE, NodeFile};
+use super::origins::machine::host_name;
 use super::values::resolve;
 use super::{Args, ConfigError};
 
@@ -55,6 +56,8 @@ pub struct Managed {
     pub assumes_plaintext: bool,
     /// No flag set the peer port, so another one is used if it is busy.
     pub chooses_peer_port: bool,
+    /// The value of `--local-ipv6`.
+    pub local_ipv6: bool,
     /// The values of `--advertise` and `--peer-advertise`. Without them the node follows its network address.
     pub advertise: Option<String>,
     pub peer_advertise: Option<String>,
@@ -96,6 +99,9 @@ pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>,
             false => "0.0.0.0:7701",
         };
         flags.push(format!("--listen={listen}"));
+        if !has("domain") && !has("local_ipv6") && !has_given_address(given) {
+            flags.push("--local-ipv6".to_owned());
+        }
     }
     if data.is_none() {
         let home = system::jam_folder("XDG_DATA_HOME", ".local/share");
@@ -110,6 +116,14 @@ pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>,
     Ok(flags)
 }
 
+/// Whether a flag gives the node's address, other than as an IPv6 address. Clients on other networks may then use a name that has
+/// both families. They fall back to IPv4 if the IPv6 port is closed, but not if it accepts and then drops them.
+fn has_given_address(given: &ArgMatches) -> bool {
+    let flags = ["advertise", "peer_advertise", "public_url"];
+    let mut values = flags.into_iter().filter_map(|id| given.get_raw(id)).flatten();
+    values.any(|value| !value.to_string_lossy().contains('['))
+}
+
 /// Each managed cluster has its own CA, so all can have the same name.
 pub(crate) fn cluster_name() -> ClusterName {
     "jam".parse().expect("the name is valid")
@@ -120,6 +134,7 @@ impl ManagedFlags {
     pub(super) fn apply(
         self,
         args: &mut Args,
+        local_ipv6: bool,
         disk: &dyn Disk,
     ) -> Result<Option<Managed>, ConfigError> {
         let path = args.data.join(NODE);
@@ -149,13 +164,15 @@ impl ManagedFlags {
         let is_founder = self.found || saved.as_ref().is_some_and(|it| it.id == Some(FOUNDER));
         let is_decided =
             args.tls.insecure_listen || args.tls.cert.is_some() || listen.ip().is_loopback();
+        let name = self.machine_name.or_else(|| machine_name(&host_name(disk)?).ok());
         let managed = Managed {
             token,
             is_edge: self.edge,
-            name: self.machine_name.or_else(|| host_name(disk)).unwrap_or_default(),
+            name: name.unwrap_or_default(),
             is_personal: self.personal,
             assumes_plaintext: !is_founder && !is_decided,
             chooses_peer_port: args.peer_listen.is_none(),
+            local_ipv6,
             advertise: args.advertise.clone(),
             peer_advertise: args.peer_advertise.clone(),
         };
@@ -214,7 +231,7 @@ impl ManagedFlags {
 impl Managed {
     /// What to advertise to clients now. `None`: the machine has no network address.
     pub fn client_address(&self, listen: SocketAddr) -> Option<String> {
-        self.advertise.clone().or_else(|| reachable(listen))
+        self.advertise.clone().or_else(|| Some(self.reachable(listen)?.to_string()))
     }
 
     /// The peer address to announce by mDNS. `None`: a flag fixes the address, or the node is on no network.
@@ -222,7 +239,7 @@ impl Managed {
         if self.advertise.is_some() || self.peer_advertise.is_some() {
             return None;
         }
-        reachable(listen)?.parse().ok().filter(|it: &SocketAddr| !it.ip().is_loopback())
+        self.reachable(listen).filter(|it| !it.ip().is_loopback())
     }
 
     /// What to advertise to other nodes now.
@@ -232,7 +249,13 @@ impl Managed {
             let clients = Address::parse(clients).ok()?.to_string();
             Some(format!("{}:{}", clients.rsplit_once(':')?.0, listen.port()))
         };
-        self.peer_advertise.clone().or_else(beside_clients).or_else(|| reachable(listen))
+        let given = self.peer_advertise.clone().or_else(beside_clients);
+        given.or_else(|| Some(self.reachable(listen)?.to_string()))
+    }
+
+    fn reachable(&self, listen: SocketAddr) -> Option<SocketAddr> {
+        let ip = Scope::new(listen.ip(), self.local_ipv6).address()?;
+        Some(SocketAddr::new(ip, listen.port()))
     }
 }
 
@@ -240,20 +263,6 @@ fn machine_name(name: &str) -> Result<String, &'static str> {
     Some(name.trim().to_owned())
         .filter(|name| !name.is_empty() && Machine::is_valid_name(name))
         .ok_or("must be 1 to 64 characters, without control characters")
-}
-
-fn host_name(disk: &dyn Disk) -> Option<String> {
-    if cfg!(windows) {
-        return machine_name(&system::host_name()?).ok();
-    }
-    let name = disk.read(Path::new("/proc/sys/kernel/hostname")).ok()?;
-    machine_name(str::from_utf8(&name).ok()?).ok()
-}
-
-fn reachable(listen: SocketAddr) -> Option<String> {
-    let ip =
-        if listen.ip().is_unspecified() { lan::address(listen.is_ipv6())? } else { listen.ip() };
-    Some(SocketAddr::new(ip, listen.port()).to_string())
 }
 
 /// What a machine without a network advertises.

@@ -1,5 +1,6 @@
 //! The whole command line of `jamd`. Callers build [`Args`] and [`Config`] with literals, so newer settings are added here.
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use clap::Parser;
@@ -37,6 +38,9 @@ pub struct CommandLine {
     /// Announce NAME.local by mDNS, and answer under that name; a node on loopback sends nothing
     #[arg(long, value_name = "NAME", value_parser = dns_label, help_heading = "Network options")]
     pub mdns: Option<String>,
+    /// With --listen 0.0.0.0:PORT, also accept IPv6 clients and nodes, but only from this machine's own networks; --found and --join do so unless a flag gives the address
+    #[arg(long, help_heading = "Network options")]
+    local_ipv6: bool,
     /// The most client connections that this node accepts; it needs 3072 more open files than that [default: 6912]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(16..=1_000_000), help_heading = "Resource options")]
     max_connections: Option<u32>,
@@ -70,6 +74,9 @@ pub struct Startup {
     pub expects_edge: bool,
     #[doc(hidden)]
     pub domain: Option<Domain>,
+    /// The client port and the peer port, where they are on `0.0.0.0`, also accept IPv6 from this machine's own networks.
+    #[doc(hidden)]
+    pub local_ipv6: bool,
     #[doc(hidden)]
     pub max_connections: usize,
     #[doc(hidden)]
@@ -136,6 +143,7 @@ impl From<Config> for Startup {
             managed: None,
             expects_edge: false,
             domain: None,
+            local_ipv6: false,
             max_connections: CLIENTS_MAX,
             songs_cache_mb: SONGS_CACHE_MB,
             songs_store: None,
@@ -155,6 +163,7 @@ impl CommandLine {
             managed,
             acme,
             mdns,
+            local_ipv6,
             max_connections,
             songs_cache_mb,
             eager_renditions,
@@ -175,9 +184,12 @@ impl CommandLine {
         let max_connections = max_connections.map(|count| count as usize);
         max_connections.map_or(Ok(()), check_descriptors).map_err(ConfigError::Usage)?;
         let max_connections = max_connections.unwrap_or(CLIENTS_MAX);
+        if local_ipv6 {
+            check_local_ipv6(&args.listen)?;
+        }
         let domain = acme.apply(&mut args);
         let expects_edge = managed.edge;
-        let managed = managed.apply(&mut args, disk)?;
+        let managed = managed.apply(&mut args, local_ipv6, disk)?;
         let has_peer_credentials =
             args.access.peer_token_file.is_some() || args.tls.peer_cert.is_some();
         let is_old = is_old_command_line(&args)?;
@@ -213,6 +225,7 @@ impl CommandLine {
             managed,
             expects_edge,
             domain,
+            local_ipv6,
             max_connections,
             songs_cache_mb,
             songs_store: None,
@@ -233,6 +246,16 @@ pub(super) struct Waivers {
     pub peer_token: bool,
 }
 
+fn check_local_ipv6(listen: &str) -> Result<(), ConfigError> {
+    let listen = resolve("--listen", listen)?;
+    if listen.ip() == Ipv4Addr::UNSPECIFIED && listen.port() != 0 {
+        return Ok(());
+    }
+    Err(ConfigError::Usage(format!(
+        "--local-ipv6 does not work with --listen {listen}; leave it out, or listen on 0.0.0.0 with a fixed port"
+    )))
+}
+
 fn dns_label(name: &str) -> Result<String, &'static str> {
     let is_valid = (1..=63).contains(&name.len())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
@@ -251,4 +274,39 @@ fn is_old_command_line(args: &Args) -> Result<bool, ConfigError> {
         && args.peer_listen.is_none()
         && args.admin_listen.is_none()
         && !resolve("--listen", &args.listen)?.ip().is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+    use clap::builder::Resettable;
+
+    use super::*;
+    use crate::config::implied_flags;
+
+    #[test]
+    fn a_managed_node_has_local_ipv6_unless_a_flag_gives_its_address() {
+        let disk = jam_world::World::real().disk;
+        for (flag, is_implied) in [
+            ("", true),
+            ("--advertise=[fd00::1]:7701", true),
+            ("--advertise=jam.example.net:7701", false),
+            ("--public-url=https://jam.example.net", false),
+            ("--listen=0.0.0.0:7701", false),
+            ("--domain=jam.example.net", false),
+        ] {
+            let lenient = CommandLine::command()
+                .mut_args(|arg| arg.required(false).requires(Resettable::Reset));
+            let words = format!("jamd --found --data=missing {flag}");
+            let given = lenient.try_get_matches_from(words.split_whitespace()).expect("flags");
+            let implied = implied_flags(&given, disk.as_ref()).expect("they fit");
+            assert_eq!(implied.contains(&"--local-ipv6".to_owned()), is_implied, "{flag}");
+        }
+    }
+
+    #[test]
+    fn local_ipv6_needs_the_ipv4_wildcard_and_a_fixed_port() {
+        let listens = ["0.0.0.0:7701", "0.0.0.0:0", "127.0.0.1:7701", "[::]:7701"];
+        assert_eq!(listens.map(|it| check_local_ipv6(it).is_ok()), [true, false, false, false]);
+    }
 }

@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 
-use if_addrs::IfAddr;
 use ipnet::IpNet;
 use mdns_sd::{IfKind, Receiver, ServiceDaemon, ServiceEvent, ServiceInfo};
 
@@ -97,10 +96,5 @@ impl Drop for Discovery {
 }
 
 fn subnet(own: IpAddr) -> Option<IpNet> {
-    let interface = if_addrs::get_if_addrs().ok()?.into_iter().find(|it| it.ip() == own)?;
-    let bits = match interface.addr {
-        IfAddr::V4(address) => address.prefixlen,
-        IfAddr::V6(address) => address.prefixlen,
-    };
-    IpNet::new(own, bits).ok()
+    jam_lan::addresses().into_iter().find(|it| it.ip() == own).map(|it| it.subnet)
 }

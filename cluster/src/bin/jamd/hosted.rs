@@ -1,11 +1,11 @@
 //! What a node does for `jam host`: it announces a name on the LAN, and stops with its parent.
 
 use std::io::{self, BufRead};
-use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use jam_cluster::config::Startup;
+use jam_lan::{Announcement, Scope, Service};
 use jam_world::system;
-use mdns_sd::{IfKind, ServiceDaemon, ServiceInfo};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -24,26 +24,21 @@ enum Parent {
     Gone,
 }
 
-/// Answers mDNS queries for `NAME.local` while the process runs, and follows address changes. A node on loopback sends nothing.
-pub fn announce(name: &str, listen: SocketAddr) {
-    if !listen.ip().is_loopback()
-        && let Err(error) = register(name, listen)
-    {
+/// Answers mDNS queries for `NAME.local` until the result is dropped. A node on loopback sends nothing.
+pub fn announce(name: &str, startup: &Startup) -> Option<Announcement> {
+    let listen = startup.config.listen;
+    let service = Service {
+        kind: "_http._tcp",
+        instance: name,
+        host: name,
+        port: listen.port(),
+        text: &[("path", "/")],
+    };
+    let scope = Scope::new(listen.ip(), startup.local_ipv6);
+    Announcement::start(service, scope).unwrap_or_else(|error| {
         tracing::warn!(%error, "can't announce {name}.local; use this machine's IP address");
-    }
-}
-
-fn register(name: &str, listen: SocketAddr) -> mdns_sd::Result<()> {
-    let daemon = ServiceDaemon::new()?;
-    daemon.disable_interface(vec![IfKind::LoopbackV4, IfKind::LoopbackV6])?;
-    if listen.is_ipv4() {
-        daemon.disable_interface(IfKind::IPv6)?;
-    }
-    let fixed: Vec<IpAddr> = [listen.ip()].into_iter().filter(|ip| !ip.is_unspecified()).collect();
-    let (host, page) = (format!("{name}.local."), [("path", "/")]);
-    let service =
-        ServiceInfo::new("_http._tcp.local.", name, &host, &fixed[..], listen.port(), &page[..])?;
-    daemon.register(if fixed.is_empty() { service.enable_addr_auto() } else { service })
+        None
+    })
 }
 
 /// Resolves when the node is to stop: once standard input closes, or at a signal. A pipe closes however its writer ends.

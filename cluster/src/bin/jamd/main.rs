@@ -98,7 +98,7 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
     let observer = observer(&world, record.as_deref(), page_url(config)).map_err(failed)?;
     tracing::info!("the web app is at {}", page_url(config));
     make_store_private(&config.data);
-    mdns.inspect(|name| hosted::announce(name, config.listen));
+    let _announcement = mdns.and_then(|name| hosted::announce(&name, &startup));
     let stop: BoxFuture<'static, ()> = if exits_with_stdin {
         Box::pin(hosted::stop_with_parent().context("can't watch standard input").map_err(failed)?)
     } else {

@@ -24,7 +24,7 @@ while not ((got := mdns.recv(9000))[2] & 0x80 and labels[0] in got and inet_aton
     pass"#;
 
 /// Waits until the machine prints a line that has `wanted` in it.
-async fn line(lan: &Lan, machine: usize, wanted: &str) -> Value {
+pub(super) async fn line(lan: &Lan, machine: usize, wanted: &str) -> Value {
     wait(wanted, async || {
         let printed = fs::read_to_string(lan.folder.path().join(format!("out{machine}"))).ok()?;
         assert_eq!(last_line(&printed, |line| line["error"].is_object()), None);
@@ -34,7 +34,7 @@ async fn line(lan: &Lan, machine: usize, wanted: &str) -> Value {
 }
 
 /// Its path has no tools that would keep the real machine awake.
-fn host(lan: &Lan, machine: usize, words: &str) -> Running {
+pub(super) fn host(lan: &Lan, machine: usize, words: &str) -> Running {
     let command =
         format!("env PATH=bin USER=ann jam host {words} --output=none --json >out{machine}");
     lan.spawn(machine, &command)

@@ -1,6 +1,7 @@
 //! The names by which people on the local network reach this machine.
 
 use std::path::Path;
+use std::process::Command;
 
 use jam_world::{Disk, system};
 
@@ -9,13 +10,32 @@ const PRIVATE_DOMAINS: [&str; 6] = ["local", "lan", "home", "home.arpa", "intern
 
 /// The host name alone, in the private domains, and in the machine's DNS search domains.
 pub(in crate::config) fn names(disk: &dyn Disk) -> Vec<String> {
-    if cfg!(windows) {
-        return names_of(&system::host_name().unwrap_or_default(), "");
+    let resolv_conf = if cfg!(unix) { read(disk, "/etc/resolv.conf") } else { None };
+    let scutil = cfg!(target_os = "macos").then(|| Command::new("/usr/sbin/scutil"));
+    all_names(host_name(disk), scutil, &resolv_conf.unwrap_or_default())
+}
+
+/// On Linux it comes from the disk, so that a simulated node does not get the name of the real machine.
+pub(in crate::config) fn host_name(disk: &dyn Disk) -> Option<String> {
+    if cfg!(target_os = "linux") {
+        return read(disk, "/proc/sys/kernel/hostname");
     }
-    let read = |path: &str| {
-        String::from_utf8_lossy(&disk.read(Path::new(path)).unwrap_or_default()).into_owned()
-    };
-    names_of(read("/proc/sys/kernel/hostname").trim(), &read("/etc/resolv.conf"))
+    system::host_name()
+}
+
+fn read(disk: &dyn Disk, path: &str) -> Option<String> {
+    Some(String::from_utf8_lossy(&disk.read(Path::new(path)).ok()?).into_owned())
+}
+
+fn all_names(host: Option<String>, scutil: Option<Command>, resolv_conf: &str) -> Vec<String> {
+    let hosts = host.into_iter().chain(scutil.and_then(bonjour_name));
+    hosts.flat_map(|host| names_of(host.trim(), resolv_conf)).collect()
+}
+
+/// The name that a Mac announces in `.local`. Its host name is another one where DHCP or reverse DNS supplies that.
+fn bonjour_name(mut scutil: Command) -> Option<String> {
+    let output = scutil.args(["--get", "LocalHostName"]).output().ok()?;
+    String::from_utf8(output.stdout).ok().filter(|_| output.status.success())
 }
 
 fn names_of(host: &str, resolv_conf: &str) -> Vec<String> {
@@ -40,5 +60,21 @@ mod tests {
         let all = names_of("nas.example.net", conf);
         assert_eq!(all[..4], ["nas.example.net", "nas", "nas.router.example", "nas.local"]);
         assert!(names_of("", conf).is_empty());
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn a_mac_has_its_host_name_and_its_bonjour_name() {
+        let names_with = |script: &str| {
+            let mut scutil = Command::new("sh");
+            scutil.args(["-c", script, "scutil"]);
+            all_names(Some("dhcp-12.example.net".to_owned()), Some(scutil), "")
+        };
+        let all = names_with(r#"[ "$*" = "--get LocalHostName" ] && echo Anns-MacBook"#);
+        for name in ["dhcp-12.example.net", "Anns-MacBook.local"] {
+            assert!(all.contains(&name.to_owned()), "{all:?}");
+        }
+        let unset = names_with("echo 'LocalHostName: not set'; exit 1");
+        assert_eq!(unset, names_of("dhcp-12.example.net", ""));
     }
 }
