@@ -33,6 +33,9 @@ const PACKET_FRAMES_MAX: u64 = 1 << 17;
 /// Frames per second of Opus, whatever it was encoded from.
 const OPUS_RATE: u32 = 48_000;
 
+/// Frames by which every decoder of MP3 lags. Symphonia adds them to the delay in a LAME tag, and iTunes' comment leaves them out.
+const MP3_DECODER_DELAY: u64 = 529;
+
 /// A container, opened at its first packet.
 pub(crate) struct Demux {
     /// `None` only while it is opened anew.
@@ -138,7 +141,7 @@ impl Demux {
             probed => probed?,
         };
         let (tags, pictures, fields) = tags::read(reader.as_mut(), &around);
-        let track = match reader.default_track(TrackType::Audio) {
+        let mut track = match reader.default_track(TrackType::Audio) {
             Some(track) => track.clone(),
             None if reader.tracks().is_empty() => return Err(Refusal::NotAudio),
             None => return Err(Refusal::NoAudioTrack),
@@ -151,6 +154,10 @@ impl Demux {
             .clone();
         let format = reader.format_info().format;
         check_codec(format, &params)?;
+        if format == FORMAT_ID_MP3 && track.delay == Some(0) && tags.gapless.is_some() {
+            // Symphonia reports a Xing tag of another encoder than LAME as one without delay and padding.
+            track.padding = None;
+        }
         if params.codec == CODEC_ID_OPUS && matches!(format, FORMAT_ID_MKV | FORMAT_ID_CAF) {
             // What they say is the rate before it was encoded, if anything.
             params.sample_rate = Some(OPUS_RATE);
@@ -188,7 +195,7 @@ impl Demux {
         let gapless = self.tags.gapless.map(|gapless| gapless.delay);
         match self.format {
             FORMAT_ID_MP3 if told > 0 => told,
-            FORMAT_ID_MP3 => gapless.unwrap_or(0),
+            FORMAT_ID_MP3 => gapless.map_or(0, |delay| delay + MP3_DECODER_DELAY),
             FORMAT_ID_ISOMP4 => gapless.unwrap_or_else(|| {
                 let edit = self.mp4.as_ref().and_then(|facts| facts.edit_of(self.track.id));
                 edit.map_or(0, |edit| self.in_frames(edit.media_time))

@@ -32,8 +32,11 @@ pub use cut::cut;
 pub use decoder::{SegmentDecoder, SegmentError};
 pub use manifest::{Manifest, ManifestError, SegmentInfo};
 
-/// Which way of cutting this is: manifests and segments of another one differ.
+/// Which way of cutting this is: manifests and segments of another one differ. MP3 has a number of its own.
 pub const SEGMENTER: u32 = 1;
+/// Number 1 begins an MP3 with iTunes' gapless comment 529 frames early. [`SEGMENTER`] can't rise for that, since a node refuses
+/// the stored renditions of another one.
+const MP3_SEGMENTER: u32 = SEGMENTER + 1;
 /// Seconds of a segment's own frames at most: what a late joiner waits for must be small. The preroll may be as
 /// long again, which only the slowest MP3s come near.
 pub const SEGMENT_SECS_MAX: u32 = 5;
@@ -47,6 +50,10 @@ const MANIFEST_BYTES_MAX: usize = 1 << 20;
 const EXTRA_BYTES_MAX: usize = 64 << 10;
 /// Frames per second. The highest rate that converters have is 768 kHz.
 pub(crate) const RATE_MAX: u32 = 768_000;
+
+fn segmenter_of(sound: &Sound) -> u32 {
+    if sound.codec == "mp3" { MP3_SEGMENTER } else { SEGMENTER }
+}
 
 /// Frames that neither a segment nor its preroll nor a packet of it exceeds.
 fn frames_max(sample_rate: u32) -> u64 {

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::frame_line::{PacketWalker, SongPacket, decoded};
 use super::framing::Writer;
 use super::sound::Sound;
-use super::{Manifest, SEGMENT_BYTES_MAX, SEGMENTER, SEGMENTS_MAX, SegmentInfo, frames_max};
+use super::{Manifest, SEGMENT_BYTES_MAX, SEGMENTS_MAX, SegmentInfo, frames_max, segmenter_of};
 use crate::demux::{Demux, PositionedPacket};
 use crate::preroll::Preroll;
 use crate::{Refusal, Source};
@@ -93,7 +93,7 @@ impl Cutter {
 
     /// The list of all that were cut.
     pub(crate) fn manifest(self, sound: Sound, frames: u64) -> Manifest {
-        Manifest { segmenter: SEGMENTER, sound, frames, segments: self.done }
+        Manifest { segmenter: segmenter_of(&sound), sound, frames, segments: self.done }
     }
 
     fn add(&mut self, piece: SongPacket) -> Result<(), Refusal> {

@@ -2,7 +2,7 @@
 
 use super::sound::Sound;
 use super::wire::{Fault, Reader, put_number};
-use super::{MANIFEST_BYTES_MAX, SEGMENT_BYTES_MAX, SEGMENTER, SEGMENTS_MAX, frames_max};
+use super::{MANIFEST_BYTES_MAX, SEGMENT_BYTES_MAX, SEGMENTS_MAX, frames_max, segmenter_of};
 
 const VERSION: u8 = 1;
 /// What a segment takes in a manifest at least: its hash, and three numbers.
@@ -62,14 +62,14 @@ impl From<Fault> for ManifestError {
 }
 
 impl Manifest {
-    /// Which [`SEGMENTER`] cut it.
+    /// Which [`SEGMENTER`](super::SEGMENTER) cut it.
     pub fn segmenter(&self) -> u32 {
         self.segmenter
     }
 
     /// Whether this build would cut the song in the same way.
     pub fn is_current(&self) -> bool {
-        self.segmenter == SEGMENTER
+        self.segmenter == segmenter_of(&self.sound)
     }
 
     /// The codec: `mp3`, `mp2`, `aac`, `vorbis`, `opus`, `flac`, `alac`, or `pcm_` and how its samples are written.

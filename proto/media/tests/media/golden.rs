@@ -34,7 +34,7 @@ fn the_bundled_tunes() {
     is_golden(
         "lantern-street.mp3",
         || tune("lantern-street.mp3"),
-        "4f3a1410d7f5bbda7a299f41528c973dcd8fc0435a509870e881c8978899b7c2",
+        "aa8c1a910a69946be4c40e7d516e672f019a8a74cc358193f627bfa1283bbb74",
     );
     is_golden(
         "slow-tide.opus",

@@ -9,6 +9,7 @@ mod forge;
 mod golden;
 mod headers;
 mod hostile;
+mod itunes;
 mod lossless;
 mod loud;
 mod old_files;

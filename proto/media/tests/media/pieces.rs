@@ -118,7 +118,7 @@ pub fn is_sound(pieces: &Pieces, info: &SongInfo) {
     assert_eq!(manifest.frames(), info.frames);
     assert_eq!(manifest.sample_rate(), info.sample_rate);
     assert_eq!(manifest.channels(), info.channels);
-    assert_eq!(manifest.segmenter(), SEGMENTER);
+    assert_eq!(manifest.segmenter(), SEGMENTER + u32::from(manifest.codec() == "mp3"));
     assert!(manifest.codec().starts_with(&info.codec), "{} {}", manifest.codec(), info.codec);
     assert_eq!(manifest.segments().len(), pieces.segments.len());
     let mut next = 0;
