@@ -37,8 +37,12 @@ impl CommandInfo {
         use FeatureLevel as L;
         let (name, phrase, level, cost, is_audible) = match kind {
             Kind::Create(_) => ("create", "creating the room", L::FIRST, Fixed, true),
-            Kind::Enqueue(wire::Enqueue { track: _, next: _, title }) => {
-                let level = if title.is_empty() { L::FIRST } else { L::NAMED };
+            Kind::Enqueue(wire::Enqueue { track: _, next: _, title, album_gain }) => {
+                let level = match album_gain {
+                    Some(_) => L::MASTERED,
+                    None if title.is_empty() => L::FIRST,
+                    None => L::NAMED,
+                };
                 ("enqueue", "queueing the song", level, Fixed, true)
             }
             Kind::Remove(_) => ("remove", "removing the entry", L::FIRST, Fixed, true),

@@ -28,9 +28,9 @@ pub struct Song {
     pub frames: u64,
     /// Frames per second, never 0.
     pub sample_rate: u32,
-    /// What brings the song by itself to an even loudness; `None`: nobody knows.
+    /// What brings the song to an even loudness, by itself or as part of the album that it was queued with; `None`: nobody knows.
     pub own_gain: Option<Gain>,
-    /// The title was given with an entry, and is not that of the track: only that entry has this song.
+    /// Its tags or its gain were given with an entry, and are not those of the track: only that entry has this song.
     pub titled: bool,
 }
 

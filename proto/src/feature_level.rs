@@ -52,7 +52,8 @@ impl FeatureLevel {
     /// A reset or the removal of a machine ends the account's inbox invitations. A song that nobody chose is withheld from guests
     /// also once its list or radio has ended. A guest's recap has no song that stopped early before they came.
     pub const TRUST: Self = Self(15);
-    /// An album keeps one gain from its first note.
+    /// An album keeps one gain from its first note: each of its entries has that as its own gain, which is estimated while songs
+    /// are not measured, and `Enqueue` may state it. Reaching this level drops the renditions of MP3s, to be made again.
     pub const MASTERED: Self = Self(16);
     /// The highest that this build knows.
     pub const CURRENT: Self = Self(16);

@@ -169,6 +169,10 @@ impl Library {
         self.ids_in(self.resolve(group)).filter_map(|id| self.items.get(&id))
     }
 
+    pub(crate) fn is_in(&self, group: Group, id: ItemId) -> bool {
+        self.groups[group.kind as usize].contains(&(group.key, id))
+    }
+
     /// The items whose copy this track is. Identical files share one.
     pub fn items_of(&self, track: TrackId) -> impl Iterator<Item = &Arc<Item>> {
         let all = (track, ItemId::MIN)..=(track, ItemId::MAX);

@@ -14,17 +14,37 @@ const RANGE: i32 = 3000;
 pub struct Gain(pub i32);
 
 impl Gain {
+    /// Stands for a song of an album that is not measured yet. It suits -12 LUFS, between loud and dynamic masters.
+    pub const ESTIMATE: Self = Self(-600);
+    /// Tags may be wrong, so they move an estimate only this far. The highest leaves space for the peaks of a loud, lossy file.
+    pub(crate) const ESTIMATE_MAX: Self = Self(-300);
+    const ESTIMATE_MIN: Self = Self(-1200);
+
     /// What brings a song of this loudness to -18 LUFS, or as near as its true peak lets it.
     pub fn of(loudness: &Loudness) -> Self {
         let wanted = TARGET.saturating_sub(loudness.integrated);
-        let room = PEAK_MAX.saturating_sub(loudness.true_peak);
-        Self(wanted.min(room).clamp(-RANGE, RANGE))
+        Self(wanted.min(headroom(loudness)).clamp(-RANGE, RANGE))
+    }
+
+    /// From a ReplayGain tag, whose reference level is Jam's.
+    pub(crate) fn estimated_from_tag(gain: i32) -> Self {
+        Self(gain).clamp(Self::ESTIMATE_MIN, Self::ESTIMATE_MAX)
+    }
+
+    /// This gain of an album, for one of its songs. It exceeds the song's own only as far as an estimate can, and never clips.
+    pub(crate) fn limited_for(self, loudness: Option<&Loudness>) -> Self {
+        let limit = |it: &Loudness| Self::of(it).0.max(headroom(it).min(Self::ESTIMATE_MAX.0));
+        Self(self.0.min(loudness.map_or(RANGE, limit)).max(-RANGE))
     }
 
     /// What samples are multiplied with.
     pub fn factor(self) -> f32 {
         10_f32.powf(self.0 as f32 / 2000.0)
     }
+}
+
+fn headroom(loudness: &Loudness) -> i32 {
+    PEAK_MAX.saturating_sub(loudness.true_peak)
 }
 
 #[cfg(test)]
@@ -40,5 +60,17 @@ mod tests {
         assert_eq!(gain(i32::MIN, i32::MIN), 3000);
         assert_eq!(gain(i32::MAX, i32::MAX), -3000);
         assert!((Gain(-602).factor() - 0.5).abs() < 1e-4);
+    }
+
+    #[test]
+    fn the_gain_of_an_album_neither_clips_a_song_nor_amplifies_a_loud_one() {
+        let gain = |album, integrated, true_peak| {
+            Gain(album).limited_for(Some(&Loudness { integrated, true_peak })).0
+        };
+        assert_eq!(gain(-600, -800, 50), -600);
+        assert_eq!(gain(-600, -800, 900), -1000);
+        assert_eq!(gain(400, -3000, -1200), 400);
+        assert_eq!(gain(i32::MAX, -800, -200), -300);
+        assert_eq!(gain(i32::MIN, -800, -200), -3000);
     }
 }

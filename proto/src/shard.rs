@@ -9,6 +9,7 @@ mod derived;
 mod dispatch;
 mod eviction;
 mod features;
+mod gains;
 pub(crate) mod levels;
 mod library;
 mod lifetimes;
@@ -240,7 +241,8 @@ impl Shard {
     }
 
     /// Appends an event to a room, and updates the features, counts and indexes that depend on rooms.
-    fn append(&mut self, code: &RoomCode, kind: EventKind, by: &Author, times: Times) -> Event {
+    fn append(&mut self, code: &RoomCode, mut kind: EventKind, by: &Author, times: Times) -> Event {
+        self.join_playing_album(code, &mut kind, times);
         self.follow_evening(code, &kind, times);
         self.follow_order(code, &kind, times);
         let room = Arc::make_mut(self.rooms.get_mut(code).expect("the caller has found the room"));

@@ -1,5 +1,6 @@
 //! `jam add`: songs to the cluster, and into a room's queue.
 
+mod album;
 mod wildcards;
 mod words;
 
@@ -11,11 +12,13 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, TrackId};
 use jam_proto::library::ItemId;
 use jam_proto::limits::QUEUE_ENTRIES_MAX;
+use jam_proto::loudness::Gain;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::command::Kind;
 use rand::seq::SliceRandom;
 use serde_json::json;
 
+use self::album::{Albums, Survey};
 pub(super) use self::words::{Meaning, search_advice};
 use super::View;
 use super::dry_run;
@@ -48,6 +51,8 @@ struct Ready<'a> {
     uploaded: Uploaded,
     /// What a list calls it.
     listed: Option<&'a str>,
+    /// Set if it is added with other songs of its album.
+    album_gain: Option<Gain>,
 }
 
 /// A song of the plan that can be queued now.
@@ -115,7 +120,7 @@ async fn add_files(
     // Reading a large folder may have taken longer than the deadline.
     target.cluster.extend(options.deadline);
     // Whoever mistyped the room shall hear it before an album is uploaded.
-    View::of(&mut target).await?;
+    let albums = Albums::new(files, args, &View::of(&mut target).await?);
     if args.dry_run {
         return dry_run::show(options, &mut target, &plan, output).await;
     }
@@ -132,6 +137,7 @@ async fn add_files(
         session,
         progress,
         preparer: Preparer::default(),
+        albums,
         failed: Vec::new(),
         request: request.text.clone(),
         has_items: false,
@@ -147,6 +153,7 @@ struct Adding<'a> {
     session: Session,
     progress: Progress,
     preparer: Preparer,
+    albums: Albums,
     failed: Vec<Failure>,
     /// For songs of the library, which the session does not record.
     request: String,
@@ -182,10 +189,15 @@ impl Adding<'_> {
         if self.args.flags.shuffle {
             places.shuffle(&mut rand::rng());
         }
-        for place in places {
-            let song = match item_at(&plan.files[place], &self.target) {
-                Some(item) => Ok(Song::Item(item)),
-                None => self.bring(plan, place).await.map(|song| Song::Uploaded(Box::new(song))),
+        let mut album = Survey::default();
+        for (at, &place) in places.iter().enumerate() {
+            if album.is_done() {
+                album = self.survey(plan, &places[at..]).await;
+            }
+            let song = match (album.advance(), item_at(&plan.files[place], &self.target)) {
+                (Some(brought), _) => brought.map(|song| album.levelled(song)),
+                (None, Some(item)) => Ok(Song::Item(item)),
+                (None, None) => self.bring(plan, place).await.map(|song| album.levelled(song)),
             };
             match song {
                 Ok(song) if self.args.flags.now && first.is_none() => {
@@ -226,13 +238,13 @@ impl Adding<'_> {
         if let Some(id) = playlist::track_at(path) {
             let uploaded =
                 known(&mut self.target.cluster, id).await?.ok_or_else(|| playlist::gone(path))?;
-            return Ok(Ready { place, path, id, file: None, uploaded, listed });
+            return Ok(Ready { place, path, id, file: None, uploaded, listed, album_gain: None });
         }
         let mut bar = self.progress.file(plan, place);
         let sent = self.send(plan, place, &mut bar).await;
         bar.end();
         let (file, uploaded) = sent?;
-        Ok(Ready { place, path, id: file.id, file: Some(file), uploaded, listed })
+        Ok(Ready { place, path, id: file.id, file: Some(file), uploaded, listed, album_gain: None })
     }
 
     async fn send(
@@ -287,8 +299,12 @@ impl Adding<'_> {
         let step = format!("{} {}", song.place, song.id);
         let track = TrackId::from_wire(&song.uploaded.track.id)?;
         let title = other_title(&song);
-        let enqueue =
-            wire::Enqueue { track: track.to_wire(), next: self.goes_next(), title: title.clone() };
+        let enqueue = wire::Enqueue {
+            track: track.to_wire(),
+            next: self.goes_next(),
+            title: title.clone(),
+            album_gain: song.album_gain.map(|gain| gain.0),
+        };
         let command = wire::Command { kind: Some(Kind::Enqueue(enqueue)) };
         self.target.cluster.extend(self.options.deadline);
         let mut queued = match self.session.resume(&mut self.target.cluster, &step).await? {

@@ -158,7 +158,7 @@ impl From<Command> for Kind {
     fn from(command: Command) -> Self {
         match command {
             Command::Enqueue { track, next } => {
-                Self::Enqueue(wire::Enqueue { track, next, title: String::new() })
+                Self::Enqueue(wire::Enqueue { track, next, ..Default::default() })
             }
             Command::Remove { entry } => Self::Remove(wire::RemoveEntry { entry }),
             Command::Move { entry, before } => Self::Move(wire::MoveEntry { entry, before }),

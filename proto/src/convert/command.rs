@@ -65,7 +65,7 @@ impl Command {
             Self::Create { ref name } => Kind::Create(wire::CreateRoom { name: name.clone() }),
             Self::Enqueue { track, next, ref title } => {
                 let (track, title) = (track.to_wire(), title.clone());
-                Kind::Enqueue(wire::Enqueue { track, next, title })
+                Kind::Enqueue(wire::Enqueue { track, next, title, album_gain: None })
             }
             Self::Remove { entry } => Kind::Remove(wire::RemoveEntry { entry: entry.0 }),
             Self::Move { entry, before } => {

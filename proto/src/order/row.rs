@@ -7,6 +7,7 @@ use crate::author::Author;
 use crate::event::{Entry, Song};
 use crate::ids::TrackId;
 use crate::library::ItemId;
+use crate::loudness::Gain;
 use crate::wire::log::v1::Placement;
 
 /// Names a row within its room.
@@ -41,6 +42,8 @@ pub struct Row {
     pub(crate) rank: u64,
     /// Empty: as its track.
     pub(crate) title: String,
+    /// The gain that it was requested at, as one of the files of an album.
+    pub(crate) album_gain: Option<Gain>,
     /// The note of a cleared entry, until the row has an entry again.
     pub(crate) note: String,
     /// Set while it is among the room's removed requests.
@@ -78,6 +81,7 @@ impl Row {
             placement,
             rank,
             title,
+            album_gain: None,
             note,
             removal,
             stand_in,

@@ -8,6 +8,7 @@ use crate::convert::Malformed;
 use crate::ids::{EntryId, RoomCode, TrackId};
 use crate::library::ItemId;
 use crate::library::radio::Station;
+use crate::loudness::Gain;
 use crate::wire::log::v1 as log;
 use crate::wire::v1::PersonRef;
 
@@ -92,6 +93,7 @@ impl Row {
             removal: self.removal.as_deref().map(Removal::to_wire),
             stand_in: self.stand_in.as_ref().map(Author::to_ref),
             automatic: self.is_automatic,
+            album_gain: self.album_gain.map(|gain| gain.0),
         }
     }
 
@@ -110,6 +112,7 @@ impl Row {
             removal: wire.removal.as_ref().map(Removal::from_wire).transpose()?.map(Box::new),
             stand_in: wire.stand_in.as_ref().map(|it| person(Some(it))).transpose()?,
             is_automatic: wire.automatic,
+            album_gain: wire.album_gain.map(Gain),
         })
     }
 }

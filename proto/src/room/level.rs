@@ -6,7 +6,10 @@ mod tests;
 use std::collections::BTreeSet;
 
 use super::Room;
+use crate::event::Song;
 use crate::ids::EntryId;
+use crate::loudness::Gain;
+use crate::time::SharedTime;
 
 impl Room {
     /// Levels the album runs at and next to index `at`, after an entry was inserted or removed there. Entries that have started
@@ -21,6 +24,21 @@ impl Room {
                 levelled = self.upcoming.level(at, current.as_ref(), &begun);
             }
         }
+    }
+
+    /// The gain of the waiting songs that continue the current song's album at `time`, if `song` would join them behind one of them.
+    pub(crate) fn gain_of_playing_run(
+        &self,
+        song: &Song,
+        before: Option<EntryId>,
+        time: SharedTime,
+    ) -> Option<Gain> {
+        let album = song.from_album()?;
+        let room = self.advanced_to(time);
+        let index = before.and_then(|id| room.upcoming.index_of(id)).unwrap_or(room.upcoming.len());
+        let previous = room.upcoming.get(index.checked_sub(1)?)?;
+        let is_playing = room.current()?.from_album() == Some(album);
+        (is_playing && index <= room.upcoming.album_prefix_len(album)).then_some(previous.gain)
     }
 
     /// Returns the entries that are on the timeline.

@@ -15,7 +15,7 @@ use imbl::{OrdMap, OrdSet};
 
 use self::tree::{Slot, Tree};
 use crate::author::Author;
-use crate::event::Entry;
+use crate::event::{Album, Entry};
 use crate::ids::EntryId;
 use crate::time::Flicks;
 
@@ -58,6 +58,11 @@ impl Queue {
 
     pub fn index_of(&self, id: EntryId) -> Option<usize> {
         Some(self.tree.index_of(*self.labels.get(&id)?))
+    }
+
+    /// Counts the consecutive entries from this album at the front.
+    pub fn album_prefix_len(&self, album: Album<'_>) -> usize {
+        self.tree.album_prefix_len(album)
     }
 
     pub fn contains(&self, id: EntryId) -> bool {

@@ -11,10 +11,12 @@ use crate::command_info::CommandInfo;
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind, Repeat};
 use crate::ids::{DeviceId, Revision, RoomCode};
+use crate::loudness::Gain;
 use crate::room::Room;
 use crate::rules::{Access, MemberChange, Role, Setting};
 use crate::settings::Cap;
 use crate::wire::log::v1 as log;
+use crate::wire::v1::command::Kind;
 
 /// The settings of a room that is created as private. If it is opened later, its visitors get only a guest's rights.
 const PRIVATE: [Setting; 2] = [Setting::Access(Access::Private), Setting::Visitors(Role::Guest)];
@@ -54,7 +56,7 @@ impl Shard {
                 let has_lead =
                     info.is_some_and(|info| info.is_audible) || self.room(code).is_none();
                 let times = if has_lead { times } else { times.without_lead() };
-                let edited = self.edit(code, command, &user, times);
+                let edited = self.edit_at_gain(code, command, album_gain(logged), &user, times);
                 let (mut reply, events) = self.reply(code, edited, times);
                 // An order may queue other songs along the way.
                 if self.stored_order(code).is_some() && !events.is_empty() {
@@ -149,6 +151,18 @@ impl Shard {
         user: &Author,
         times: Times,
     ) -> Result<Vec<Event>, Rejection> {
+        self.edit_at_gain(code, command, None, user, times)
+    }
+
+    /// `album_gain` is for the song of an `Enqueue`.
+    fn edit_at_gain(
+        &mut self,
+        code: &RoomCode,
+        command: &Command,
+        album_gain: Option<Gain>,
+        user: &Author,
+        times: Times,
+    ) -> Result<Vec<Event>, Rejection> {
         let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
         if let Command::Enqueue { .. }
         | Command::Back { .. }
@@ -159,7 +173,10 @@ impl Shard {
         let song = match command {
             Command::Enqueue { track, title, .. } => {
                 self.expect_available(*track, user, code)?;
-                self.song(track, title)
+                self.song(track, title).map(|song| match album_gain {
+                    Some(gain) => self.with_album_gain(song, gain),
+                    None => song,
+                })
             }
             Command::Back { .. } if self.is_previous_hidden(user.id(), room, times) => {
                 return Err(Rejection::NoHistory);
@@ -211,4 +228,10 @@ impl Shard {
         self.expect_within_quota(code, kind, user)?;
         weight::added_by(kind).and_then(|more| self.refusal_to_grow(more)).map_or(Ok(()), Err)
     }
+}
+
+/// The released [`Command`] has no field for it.
+fn album_gain(logged: &log::RoomCommand) -> Option<Gain> {
+    let Kind::Enqueue(enqueue) = logged.command.as_ref()?.kind.as_ref()? else { return None };
+    enqueue.album_gain.map(Gain)
 }

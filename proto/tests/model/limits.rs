@@ -282,7 +282,8 @@ mod largest {
     }
 
     fn session() -> log::Session {
-        let enqueue = wire::Enqueue { track: id(), next: true, title: text(limits::TAG_BYTES_MAX) };
+        let title = text(limits::TAG_BYTES_MAX);
+        let enqueue = wire::Enqueue { track: id(), next: true, title, album_gain: None };
         let kind = Some(wire::command::Kind::Enqueue(enqueue));
         let command = log::RoomCommand {
             room: text(14),

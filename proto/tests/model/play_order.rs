@@ -7,6 +7,7 @@ mod deferred;
 mod edits;
 mod evenings;
 mod faults;
+mod gains;
 mod jam;
 mod migration;
 mod outages;
@@ -64,6 +65,7 @@ fn run(seed: u64, steps: &[u64]) -> Result<(), Vec<String>> {
     let outcome = catch_unwind(AssertUnwindSafe(|| {
         let mut random = Random::new(seed);
         let level = match seed % 4 {
+            2 if seed % 8 == 6 => FeatureLevel::MASTERED,
             0 | 2 => FeatureLevel::LISTS,
             1 => FeatureLevel::HOUSEHOLD,
             _ if seed % 8 == 3 => FeatureLevel::RESUME,

@@ -31,6 +31,7 @@ use jam_proto::rules::MemberChange;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::OpenSession;
 use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::v1::command::Kind;
 use jam_proto::wire::v1::rooms_server::Rooms;
 use jam_proto::wire::v1::{
     ListRoomsReply, ListRoomsRequest, OpenSessionReply, OpenSessionRequest, StatusReply,
@@ -241,10 +242,14 @@ impl RoomsService {
                 *person = Author::new(Some(id), "");
             }
         }
-        let op = match self.operation(who.actor(), &mut command) {
+        let album_gain = match request.command.as_ref().and_then(|it| it.kind.as_ref()) {
+            Some(Kind::Enqueue(enqueue)) => enqueue.album_gain,
+            _ => None,
+        };
+        let op = match self.operation(who.actor(), &mut command, album_gain) {
             Err(ApiError::LevelNeeded { .. }) => {
                 self.group.settled_level().await;
-                self.operation(who.actor(), &mut command)?
+                self.operation(who.actor(), &mut command, album_gain)?
             }
             op => op?,
         };
@@ -297,7 +302,12 @@ impl RoomsService {
     }
 
     /// What the log is to hold of a command, if it may be proposed now.
-    fn operation(&self, actor: Actor, command: &mut RoomCommand) -> Result<Op, ApiError> {
+    fn operation(
+        &self,
+        actor: Actor,
+        command: &mut RoomCommand,
+        album_gain: Option<i32>,
+    ) -> Result<Op, ApiError> {
         let in_force = self.group.read(Shard::level);
         if let Command::Enqueue { title, .. } = &mut command.command
             && in_force < FeatureLevel::NAMED
@@ -305,6 +315,11 @@ impl RoomsService {
             title.clear();
         }
         let mut logged = command.to_wire();
+        if let Some(Kind::Enqueue(enqueue)) =
+            logged.command.as_mut().and_then(|it| it.kind.as_mut())
+        {
+            enqueue.album_gain = album_gain.filter(|_| in_force >= FeatureLevel::MASTERED);
+        }
         if let Actor::Device(device) = actor {
             logged.device = device.to_wire();
             logged.private = self.makes_private_rooms

@@ -4,6 +4,7 @@
 //! room's last event. Songs end without an event, so whoever reads it first plays it on ([`Shard::order_at`]).
 
 mod adopt;
+mod albums;
 mod changes;
 mod commands;
 mod dropped;

@@ -22,7 +22,7 @@ impl Shard {
                 false if room.is_pinned(entry.id) => Placement::Pinned,
                 false => Placement::InTurn,
             };
-            Row { rank, placement, ..Row::of_entry(entry) }
+            Row { rank, placement, album_gain: self.album_gain_in(entry), ..Row::of_entry(entry) }
         };
         let mut rows = (0..).zip(&queue).map(row);
         let current = rows.next();

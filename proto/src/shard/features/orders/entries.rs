@@ -167,7 +167,10 @@ impl<'a> Update<'a> {
         let queued = queue.iter().skip(1).find(|it| self.order.row_of(it.id) == Some(row.id));
         let entry = match (queued, self.shard.readiness(&row, self.room())) {
             (Some(entry), _) => entry.id,
-            (None, Readiness::Ready(song)) => self.enqueue(&row, song, next),
+            (None, Readiness::Ready(song)) => {
+                let song = self.shard.levelled(song, &row, &self.order, self.room());
+                self.enqueue(&row, song, next)
+            }
             (None, Readiness::Uncopied(item)) => return self.uncopied = Some(item),
             // The next update passes over it.
             (None, _) => return,

@@ -30,7 +30,8 @@ impl Shard {
     ) -> Added {
         let order = self.order_for(act)?;
         self.expect_entry_fits(song, act)?;
-        self.add_requests(order, vec![Row::of_song(song, item, act.by)], next, act)
+        let row = Row { album_gain: self.album_gain_in(song), ..Row::of_song(song, item, act.by) };
+        self.add_requests(order, vec![row], next, act)
     }
 
     pub(super) fn request_songs(&mut self, asked: &log::RequestSongs, act: Act<'_>) -> Added {

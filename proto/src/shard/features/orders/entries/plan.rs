@@ -44,6 +44,9 @@ impl Plan {
         plan.add_section(shard, room, &mut queued, &mut order.list_rows(Cursor::READY_ENTRIES_MAX));
         plan.add_section(shard, room, &mut queued, &mut order.picks.iter().cloned());
         plan.drop_repetitions(order);
+        for Planned { row, song, .. } in plan.rows.iter_mut().filter(|it| it.entry.is_none()) {
+            *song = shard.levelled(song.clone(), row, order, room);
+        }
         plan.reuse(waiting);
         plan
     }
