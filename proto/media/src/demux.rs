@@ -33,9 +33,6 @@ const PACKET_FRAMES_MAX: u64 = 1 << 17;
 /// Frames per second of Opus, whatever it was encoded from.
 const OPUS_RATE: u32 = 48_000;
 
-/// Frames by which every decoder of MP3 lags. Symphonia adds them to the delay in a LAME tag, and iTunes' comment leaves them out.
-const MP3_DECODER_DELAY: u64 = 529;
-
 /// A container, opened at its first packet.
 pub(crate) struct Demux {
     /// `None` only while it is opened anew.
@@ -154,9 +151,8 @@ impl Demux {
             .clone();
         let format = reader.format_info().format;
         check_codec(format, &params)?;
-        if format == FORMAT_ID_MP3 && track.delay == Some(0) && tags.gapless.is_some() {
-            // Symphonia reports a Xing tag of another encoder than LAME as one without delay and padding.
-            track.padding = None;
+        if let Some(gapless) = tags.gapless.filter(|_| format == FORMAT_ID_MP3) {
+            gapless.trim_mp3(&mut track);
         }
         if params.codec == CODEC_ID_OPUS && matches!(format, FORMAT_ID_MKV | FORMAT_ID_CAF) {
             // What they say is the rate before it was encoded, if anything.
@@ -194,8 +190,7 @@ impl Demux {
         let told = u64::from(self.track.delay.unwrap_or(0));
         let gapless = self.tags.gapless.map(|gapless| gapless.delay);
         match self.format {
-            FORMAT_ID_MP3 if told > 0 => told,
-            FORMAT_ID_MP3 => gapless.map_or(0, |delay| delay + MP3_DECODER_DELAY),
+            FORMAT_ID_MP3 => told,
             FORMAT_ID_ISOMP4 => gapless.unwrap_or_else(|| {
                 let edit = self.mp4.as_ref().and_then(|facts| facts.edit_of(self.track.id));
                 edit.map_or(0, |edit| self.in_frames(edit.media_time))

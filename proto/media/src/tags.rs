@@ -1,7 +1,7 @@
 //! What a file says about itself.
 
 use lofty::tag::ItemKey;
-use symphonia::core::formats::FormatReader;
+use symphonia::core::formats::{FormatReader, Track};
 use symphonia::core::meta::well_known::{
     METADATA_ID_APEV1, METADATA_ID_APEV2, METADATA_ID_ID3V1, METADATA_ID_ID3V2, METADATA_ID_WAVE,
 };
@@ -35,6 +35,19 @@ pub(crate) struct Gapless {
     pub(crate) delay: u64,
     /// The song's own frames.
     pub(crate) frames: u64,
+}
+
+/// Frames by which a decoder of MP3 lags. Symphonia adds them to the delay in a LAME tag, and iTunes' comment leaves them out.
+const MP3_DECODER_DELAY: u64 = 529;
+
+impl Gapless {
+    /// Stands in for a LAME tag. Symphonia reports the Xing tag of another encoder as a LAME tag with a delay and padding of 0.
+    pub(crate) fn trim_mp3(self, track: &mut Track) {
+        if track.delay.unwrap_or(0) == 0 {
+            track.delay = u32::try_from(self.delay + MP3_DECODER_DELAY).ok();
+            track.padding = None;
+        }
+    }
 }
 
 /// A title for a file without tags: its name without folders and extension.
