@@ -222,6 +222,7 @@ impl Shard {
     fn raise_level(&mut self, raise: &log::RaiseLevel, times: Times) -> Applied {
         let had_rules = self.has_rules();
         let had_household_rules = self.has_household_rules();
+        let had_mastered_rules = self.level >= FeatureLevel::MASTERED;
         if !self.is_level_held {
             self.level = self.level.max(FeatureLevel(raise.level));
         }
@@ -232,6 +233,9 @@ impl Shard {
         }
         if self.has_household_rules() && !had_household_rules {
             self.begin_household_rules(times, &mut applied);
+        }
+        if self.level >= FeatureLevel::MASTERED && !had_mastered_rules {
+            applied.gone.extend(self.drop_mp3_renditions());
         }
         applied
     }

@@ -192,6 +192,9 @@ impl Rendering {
             },
         };
         self.blobs.spread(&made).await?;
+        // A new feature level may have dropped renditions meanwhile.
+        let listed = self.group.read(|shard| shard.track(&id).map(|it| it.derived.clone()));
+        derived.retain(|one| !is_rendition(one) || listed.iter().flatten().any(|it| it == one));
         let count = made.len();
         derived.extend(made);
         let op = Op::SetDerived(SetDerived { track: id.to_wire(), derived });

@@ -9,9 +9,10 @@ use crate::event::Song;
 use crate::ids::{ContentHash, TrackId};
 use crate::level::FeatureLevel;
 use crate::limits;
+use crate::quality::Quality;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
-use crate::wire::v1::Track;
+use crate::wire::v1::{Derived, Track};
 
 impl Shard {
     pub(super) fn register_track(
@@ -77,6 +78,24 @@ impl Shard {
         Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
     }
 
+    /// Builds below [`FeatureLevel::MASTERED`] transcode an MP3 with iTunes' gapless comment 529 frames early, and the state does
+    /// not say which have one. Renditions are made again when a song is played. Returns the blobs that no track has any more.
+    pub(super) fn drop_mp3_renditions(&mut self) -> Vec<ContentHash> {
+        let is_rendition = |one: &Derived| one.name.parse::<Quality>().is_ok();
+        let has_any =
+            |track: &Track| track.codec == "mp3" && track.derived.iter().any(is_rendition);
+        let ids: Vec<TrackId> =
+            self.tracks().filter(|(_, track)| has_any(track)).map(|(id, _)| *id).collect();
+        let mut gone = Vec::new();
+        for id in ids {
+            let Some(track) = self.tracks.get_mut(&id) else { continue };
+            let derived = &mut Arc::make_mut(track).derived;
+            let dropped: Vec<Derived> = derived.extract_if(.., |one| is_rendition(one)).collect();
+            gone.extend(self.derived.release(&dropped));
+        }
+        gone
+    }
+
     /// The song of a track, if it can be queued. A `title` that is not empty replaces the track's own.
     pub(super) fn song(&self, track: &TrackId, title: &str) -> Option<Arc<Song>> {
         let is_on_majority = !self.is_lost(track) && !self.is_deferred(track);
@@ -131,7 +150,6 @@ mod tests {
     use log::log_entry::Op;
 
     use super::*;
-    use crate::wire::v1::Derived;
 
     fn id(number: u8) -> TrackId {
         TrackId([number; 32])
@@ -209,6 +227,31 @@ mod tests {
         assert_eq!(forget(&mut shard, 2).gone, [hash(50), hash(2)]);
         assert_eq!((kept(&shard), shard.unrendered().count()), (Vec::new(), 0));
         assert_eq!(set(&mut shard, 1, &[derived("opus-24", 60)]).outcome, Outcome::Nothing);
+    }
+
+    #[test]
+    fn the_renditions_of_mp3s_are_dropped_once_with_their_level() {
+        let mut shard = Shard::default();
+        let track = Some(Track {
+            id: id(1).to_wire(),
+            frames: 48_000,
+            sample_rate: 48_000,
+            bytes: 1,
+            codec: "mp3".to_owned(),
+            ..Default::default()
+        });
+        apply(&mut shard, Op::RegisterTrack(log::RegisterTrack { track, ..Default::default() }));
+        set(&mut shard, 1, &[derived("cover", 50), derived("opus-24", 60)]);
+        register(&mut shard, 2, &[derived("opus-24", 61)]);
+        let raise = |shard: &mut Shard, FeatureLevel(level)| {
+            let op = Some(Op::RaiseLevel(log::RaiseLevel { level }));
+            shard.apply(1, &log::LogEntry { level, op, ..Default::default() }).gone
+        };
+        assert_eq!(raise(&mut shard, FeatureLevel::TRUST), []);
+        assert_eq!(raise(&mut shard, FeatureLevel::MASTERED), [hash(60)]);
+        assert_eq!(kept(&shard), [1, 2, 50, 61].map(hash));
+        set(&mut shard, 1, &[derived("opus-24", 62)]);
+        assert_eq!(raise(&mut shard, FeatureLevel::MASTERED), []);
     }
 
     #[test]
