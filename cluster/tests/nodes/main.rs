@@ -3,6 +3,7 @@
 #![allow(missing_docs)]
 
 mod admission;
+mod albums;
 mod app_passwords;
 mod backups;
 mod bridges;

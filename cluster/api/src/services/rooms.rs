@@ -246,6 +246,10 @@ impl RoomsService {
             Some(Kind::Enqueue(enqueue)) => enqueue.album_gain,
             _ => None,
         };
+        if album_gain.is_some() {
+            // A new cluster would drop it until its level has risen.
+            self.group.settled_level().await;
+        }
         let op = match self.operation(who.actor(), &mut command, album_gain) {
             Err(ApiError::LevelNeeded { .. }) => {
                 self.group.settled_level().await;
