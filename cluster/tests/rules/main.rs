@@ -23,4 +23,5 @@ mod edges;
 mod idle_disk;
 mod idle_rooms;
 mod pages;
+mod polling;
 mod presence;

@@ -22,6 +22,7 @@ mod messages;
 pub mod nodes;
 mod oidc;
 pub mod operator;
+mod polling;
 mod probes;
 mod relay;
 mod room;
@@ -49,6 +50,7 @@ use jam_people::Directory;
 use jam_songs::blobs::Blobs;
 
 use self::feeds::Feeds;
+use self::polling::Mailboxes;
 use self::relay::Relay;
 pub use self::view::Spans;
 
@@ -74,6 +76,7 @@ pub struct Web {
     blobs: Arc<Blobs>,
     feeds: Arc<Feeds>,
     relay: Relay,
+    mailboxes: Arc<Mailboxes>,
     oidc_log_limit: LogLimit,
 }
 
@@ -95,6 +98,7 @@ impl Web {
             blobs,
             feeds,
             relay: Relay::default(),
+            mailboxes: Arc::default(),
             oidc_log_limit: LogLimit::default(),
         })
     }
@@ -112,6 +116,8 @@ impl Web {
             .route(paths::PREVIEW, post(links::preview))
             .route(paths::ROOM_SOCKET, get(room::connect))
             .route(paths::TIME_SOCKET, get(probes::connect))
+            .route(paths::ROOM_SOCKET, post(polling::open::<room::Told>))
+            .route(paths::TIME_SOCKET, post(polling::open::<probes::Probes>))
             .route(paths::SESSION_APPROVAL, post(approvals::approval))
             .route(paths::SESSION_METHODS, post(login_methods::methods))
             .route(paths::LOGOUT, post(session::log_out))
@@ -130,6 +136,8 @@ impl Web {
             .route(paths::QUEUE, post(rooms::queue))
             .route(paths::MEMBERS, post(rooms::members))
             .body_bytes_max(MESSAGE_BYTES_MAX)
+            .route(paths::POLL, post(polling::poll))
+            .body_bytes_max(polling::REQUEST_BYTES_MAX)
             .with_state(self)
     }
 

@@ -65,7 +65,7 @@ pub async fn connect(State(web): State<Arc<Web>>, request: Request) -> Response 
     accept::<Probes>(web, request)
 }
 
-struct Probes;
+pub struct Probes;
 
 impl Conversation for Probes {
     async fn hold(web: &Web, socket: &mut Socket, visitor: Visitor) -> Result<(), End> {

@@ -37,7 +37,7 @@ pub async fn connect(State(web): State<Arc<Web>>, request: Request) -> Response 
 
 /// What a page was last sent.
 #[derive(Default)]
-struct Told {
+pub struct Told {
     room_version: usize,
     here_version: usize,
     you: Option<(Author, Role, Settings)>,

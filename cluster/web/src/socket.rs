@@ -1,4 +1,10 @@
-//! What both WebSockets share: the upgrade, the hello with the token, bounds on what comes and goes, and the last word.
+//! What both sockets share: the hello with the token, bounds on what comes and goes, and the last word.
+//!
+//! A socket is a WebSocket or a series of HTTP requests. A [`Conversation`] can't tell which, so its checks apply to both.
+
+pub mod mailbox;
+mod transport;
+mod websocket;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,10 +13,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use futures_util::{SinkExt, StreamExt};
 use http::{Extensions, StatusCode};
-use hyper::upgrade::Upgraded;
-use hyper_util::rt::TokioIo;
 use jam_api::calls::json::{VERSION, encode, parse};
 use jam_api::server::{RemoteAddress, Tasks};
 use jam_api::services::admission::{Entered, Entrance};
@@ -22,39 +25,17 @@ use jam_proto::author::Author;
 use jam_proto::ids::{RoomCode, check_user_name};
 use serde::Deserialize;
 use serde_json::json;
-use tokio::time::{Instant, timeout, timeout_at};
-use tokio_tungstenite::WebSocketStream;
+use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::handshake::server::create_response_with_body;
-use tokio_tungstenite::tungstenite::protocol::frame::Frame;
-use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
-use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
-use tokio_tungstenite::tungstenite::{Error, Message};
 
+use self::mailbox::Mailbox;
+pub use self::transport::{BUFFER_BYTES, End};
+use self::websocket::WebSocket;
+use super::Web;
 use super::messages::Failure;
-use super::{MESSAGE_BYTES_MAX, Web};
 
 /// A page that takes nothing for so long is dropped, as a watcher is.
 const SLOW_TIMEOUT: Duration = Duration::from_secs(10);
-/// A page from which nothing comes for so long, not even a pong, is gone.
-const SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
-const PING_EVERY: Duration = Duration::from_secs(10);
-/// A long message goes in fragments, so that no socket keeps a larger buffer.
-const FRAGMENT_BYTES: usize = 8 << 10;
-const READ_BUFFER_BYTES: usize = 512;
-
-/// Why a socket ends.
-pub enum End {
-    /// Nothing reaches the page any more.
-    Gone,
-    /// The page is told.
-    Refused(ApiError),
-}
-
-impl<E: Into<ApiError>> From<E> for End {
-    fn from(error: E) -> Self {
-        Self::Refused(error.into())
-    }
-}
 
 /// Who is at a socket, and for which room.
 pub struct Visitor {
@@ -71,6 +52,30 @@ pub struct Visitor {
 }
 
 impl Visitor {
+    /// Checks a page's `hello`.
+    pub async fn admit(
+        web: &Web,
+        entrance: Entrance,
+        mut extensions: Extensions,
+        hello: Bytes,
+    ) -> Result<Self, ApiError> {
+        let First::Hello { version, token, room, user, changes } = parse(&hello)?;
+        if version != VERSION {
+            let other =
+                format!("this node speaks version {VERSION} of the web API; load the page again");
+            return Err(ApiError::Invalid(other));
+        }
+        let entered = entrance.enter(&token)?;
+        let room = RoomCode::parse(&room)?;
+        if entered.who.person().is_none() {
+            check_user_name(&user)?;
+        }
+        entered.who.expect_enter(&room).await?;
+        extensions.insert(entered.who.clone());
+        let origins = web.node_urls();
+        Ok(Self { entered, extensions, room, user, takes_changes: changes, origins })
+    }
+
     /// What the room calls them now.
     pub fn author(&self) -> Result<Author, ApiError> {
         Ok(self.entered.who.author()?.unwrap_or_else(|| self.user.as_str().into()))
@@ -120,126 +125,97 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
     let line = web.rooms.lines.of(RemoteAddress::of(&extensions));
     tokio::spawn(tasks.task(async move {
         let Ok(upgraded) = upgrading.await else { return };
-        let (mut socket, mut intake) =
-            (Socket::new(upgraded, line).await, web.rooms.intake.clone());
+        let transport = Transport::WebSocket(Box::new(WebSocket::new(upgraded).await));
+        let mut socket = Socket { transport, line };
         let talk = async {
-            // Also at a drained node: the welcome names the other nodes.
-            let visitor = socket.welcome(&web, entrance, extensions).await?;
-            let _connected = visitor.entered.who.guest().map(|it| web.rooms.presence.connect(it));
-            tokio::select! {
-                biased;
-                farewell = drain::closed(&mut intake) => Err(farewell.into()),
-                ended = C::hold(&web, &mut socket, visitor) => ended,
-            }
+            let hello = socket.receive().await?;
+            let visitor = Visitor::admit(&web, entrance, extensions, hello).await?;
+            socket.serve::<C>(&web, visitor).await
         };
         let ended = talk.await;
-        if let Err(End::Refused(error)) = ended {
-            socket.say_bye(error).await;
-        }
+        socket.finish(ended).await;
     }));
     response
 }
 
-/// One WebSocket.
+/// One socket.
 pub struct Socket {
-    stream: WebSocketStream<TokioIo<Upgraded>>,
+    transport: Transport,
     line: Arc<Line>,
-    heard: Instant,
-    pinged: Instant,
+}
+
+enum Transport {
+    WebSocket(Box<WebSocket>),
+    Polled(Arc<Mailbox>),
 }
 
 impl Socket {
-    async fn new(upgraded: Upgraded, line: Arc<Line>) -> Self {
-        let config = WebSocketConfig::default()
-            .read_buffer_size(READ_BUFFER_BYTES)
-            .write_buffer_size(0)
-            .max_write_buffer_size(2 * FRAGMENT_BYTES)
-            .max_message_size(Some(MESSAGE_BYTES_MAX))
-            .max_frame_size(Some(MESSAGE_BYTES_MAX));
-        let stream =
-            WebSocketStream::from_raw_socket(TokioIo::new(upgraded), Role::Server, Some(config));
-        Self { stream: stream.await, line, heard: Instant::now(), pinged: Instant::now() }
+    pub fn polled(mailbox: Arc<Mailbox>, line: Arc<Line>) -> Self {
+        Self { transport: Transport::Polled(mailbox), line }
     }
 
-    async fn welcome(
-        &mut self,
-        web: &Web,
-        entrance: Entrance,
-        mut extensions: Extensions,
-    ) -> Result<Visitor, End> {
-        let First::Hello { version, token, room, user, changes } = parse(&self.receive().await?)?;
-        if version != VERSION {
-            let other =
-                format!("this node speaks version {VERSION} of the web API; load the page again");
-            return Err(ApiError::Invalid(other).into());
+    /// Welcomes a page, and holds a conversation until one side ends it or the node takes no more clients.
+    pub async fn serve<C: Conversation>(&mut self, web: &Web, visitor: Visitor) -> Result<(), End> {
+        // Also at a drained node: the welcome names the other nodes.
+        self.send(welcome(web, &visitor)).await?;
+        let _connected = visitor.entered.who.guest().map(|it| web.rooms.presence.connect(it));
+        let mut intake = web.rooms.intake.clone();
+        tokio::select! {
+            biased;
+            farewell = drain::closed(&mut intake) => Err(farewell.into()),
+            ended = C::hold(web, self, visitor) => ended,
         }
-        let (entered, room) = (entrance.enter(&token)?, RoomCode::parse(&room)?);
-        if entered.who.person().is_none() {
-            check_user_name(&user)?;
-        }
-        entered.who.expect_enter(&room).await?;
-        extensions.insert(entered.who.clone());
-        let (node, origins) = (web.rooms.group.place(), web.node_urls());
-        let mut members = web.rooms.group.status().members;
-        members.retain(|member| member.is_edge());
-        // Origins that flags name can't be matched to members.
-        let known = &web.settings.origins;
-        let edges = if known.named.is_empty() { known.urls_of(&members) } else { Vec::new() };
-        let welcome = json!({
-            "type": "welcome", "version": VERSION, "node": node, "origins": origins,
-            "is_edge": web.rooms.group.is_edge(), "edges": edges,
-        });
-        self.send(encode(&welcome)).await?;
-        Ok(Visitor { entered, extensions, room, user, takes_changes: changes, origins })
     }
 
     /// The next message. Nothing is lost if this is cancelled.
     pub async fn receive(&mut self) -> Result<Bytes, End> {
-        loop {
-            let invalid = |what: &str| Err(ApiError::Invalid(what.to_owned()).into());
-            match timeout_at(self.heard + SILENCE_TIMEOUT, self.stream.next()).await {
-                Ok(Some(Ok(Message::Text(text)))) => {
-                    self.heard = Instant::now();
-                    return Ok(text.into());
-                }
-                Ok(Some(Ok(Message::Binary(_)))) => return invalid("a message must be JSON text"),
-                Ok(Some(Err(Error::Capacity(_)))) => {
-                    return invalid("a message must be at most 4 KiB");
-                }
-                Ok(Some(Ok(_))) => self.heard = Instant::now(),
-                Ok(Some(Err(_)) | None) | Err(_) => return Err(End::Gone),
-            }
+        match &mut self.transport {
+            Transport::WebSocket(socket) => socket.receive().await,
+            Transport::Polled(mailbox) => mailbox.receive().await,
         }
     }
 
     /// Sends a message in JSON. Until it is taken, a long one counts in the budgets of the connection and the node.
-    pub async fn send(&mut self, mut json: Bytes) -> Result<(), End> {
+    pub async fn send(&mut self, json: Bytes) -> Result<(), End> {
         let sending = async {
-            let _share = match json.len() > FRAGMENT_BYTES {
+            let _share = match json.len() > BUFFER_BYTES {
                 true => Some(self.line.source(json.len()).await),
                 false => None,
             };
-            let mut kind = Data::Text;
-            while !json.is_empty() {
-                let fragment = json.split_to(json.len().min(FRAGMENT_BYTES));
-                let frame = Frame::message(fragment, OpCode::Data(kind), json.is_empty());
-                self.stream.send(Message::Frame(frame)).await?;
-                kind = Data::Continue;
+            match &mut self.transport {
+                Transport::WebSocket(socket) => socket.send(json).await,
+                Transport::Polled(mailbox) => mailbox.send(json).await,
             }
-            if self.pinged.elapsed() >= PING_EVERY && self.heard.elapsed() >= PING_EVERY {
-                self.pinged = Instant::now();
-                self.stream.send(Message::Ping(Bytes::new())).await?;
-            }
-            Ok::<_, Error>(())
         };
-        timeout(SLOW_TIMEOUT, sending).await.ok().and_then(Result::ok).ok_or(End::Gone)
+        timeout(SLOW_TIMEOUT, sending).await.unwrap_or(Err(End::Gone))
     }
 
-    async fn say_bye(mut self, error: ApiError) {
+    /// Tells the page why its conversation has ended, if it can still be told.
+    pub async fn finish(mut self, ended: Result<(), End>) {
+        let Err(End::Refused(error)) = ended else { return };
         let bye = json!({"type": "bye", "error": Failure::from(HttpError::from(error))});
-        if self.send(encode(&bye)).await.is_ok() {
-            // The connection ends either way.
-            let _ = timeout(SLOW_TIMEOUT, self.stream.close(None)).await;
+        if self.send(encode(&bye)).await.is_err() {
+            return;
         }
+        let closing = async {
+            match &mut self.transport {
+                Transport::WebSocket(socket) => socket.close().await,
+                Transport::Polled(mailbox) => mailbox.flush().await,
+            }
+        };
+        // The socket ends either way.
+        let _ = timeout(SLOW_TIMEOUT, closing).await;
     }
+}
+
+fn welcome(web: &Web, visitor: &Visitor) -> Bytes {
+    let mut members = web.rooms.group.status().members;
+    members.retain(|member| member.is_edge());
+    // Origins that flags name can't be matched to members.
+    let known = &web.settings.origins;
+    let edges = if known.named.is_empty() { known.urls_of(&members) } else { Vec::new() };
+    encode(&json!({
+        "type": "welcome", "version": VERSION, "node": web.rooms.group.place(),
+        "origins": visitor.origins, "is_edge": web.rooms.group.is_edge(), "edges": edges,
+    }))
 }

@@ -48,6 +48,8 @@ routes! {
     SESSION_OIDC = public("/web/session/oidc").not_in_legacy_mode();
     ROOM_SOCKET = public("/web/room");
     TIME_SOCKET = public("/web/time");
+    // A socket without a WebSocket. Its secret id stands for the token that opened it.
+    POLL = public("/web/poll");
 
     // What the web app reads.
     ADDRESS = read("/web/address");

@@ -286,6 +286,7 @@ async fn check<F: Future<Output = Response>>(
     next: impl FnOnce(Request, Call) -> F,
 ) -> Response {
     let authenticates_later = request.headers().contains_key(header::UPGRADE)
+        || entrance::SOCKET_PATHS.contains(&request.uri().path())
         || origins::is_for_apps(request.uri().path());
     let is_grpc = has_grpc_content(request.headers());
     let call = Call::of(request.uri().path());

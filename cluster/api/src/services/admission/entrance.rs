@@ -16,6 +16,8 @@ use crate::server::{Caller, Full, Who};
 
 /// A path that strangers may not ask for, and that only reads.
 const AS_FOR: Route = paths::ROOMS;
+/// A request for one of these gets an [`Entrance`] even without an upgrade, because a page may poll its sockets.
+pub(super) const SOCKET_PATHS: [&str; 2] = [paths::ROOM_SOCKET.path(), paths::TIME_SOCKET.path()];
 
 /// Lets an upgraded connection in. Until then it is a stranger's, with a stranger's time and budget.
 #[derive(Clone)]

@@ -1,0 +1,28 @@
+//! What the two transports of a socket have in common: their bounds, and how they end.
+
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+
+/// A page from which nothing comes for so long, not even a pong or a poll, is gone.
+pub const SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
+/// What a socket may hold for its page outside the send budgets.
+pub const BUFFER_BYTES: usize = 8 << 10;
+
+/// Why a socket ends.
+pub enum End {
+    /// Nothing reaches the page any more.
+    Gone,
+    /// The page is told.
+    Refused(ApiError),
+}
+
+impl<E: Into<ApiError>> From<E> for End {
+    fn from(error: E) -> Self {
+        Self::Refused(error.into())
+    }
+}
+
+pub fn message_too_long() -> ApiError {
+    ApiError::Invalid("a message must be at most 4 KiB".to_owned())
+}
