@@ -55,7 +55,7 @@ test("a proxy's error page is never shown", () => {
   assert.match(of(413).message, /larger than/);
 });
 
-test('basic authentication and blocked WebSockets are named while they last', async () => {
+test('basic authentication and blocked sockets are named while they last', async () => {
   let status = 401;
   const nodes = await pageWith(() => new Response('', { status }));
   await assert.rejects(nodes.get('/audio/1'));
@@ -63,10 +63,10 @@ test('basic authentication and blocked WebSockets are named while they last', as
   status = 200;
   await nodes.get('/audio/1');
   status = 502;
-  await nodes.checkWebSockets(nodes.origin, () => true);
+  await nodes.checkSockets(nodes.origin, () => true);
   assert.equal(nodes.proxyProblem, '');
   status = 426;
-  await nodes.checkWebSockets(nodes.origin, () => true);
+  await nodes.checkSockets(nodes.origin, () => true);
   assert.match(nodes.proxyProblem, /WebSockets/);
   nodes.learn([]);
   assert.equal(nodes.proxyProblem, '');

@@ -17,7 +17,9 @@ const RETRY_MS = 300;
 const RENEW_RETRY_MS = 5_000;
 /** Half of what a renewal credential lasts. */
 const EXTEND_EVERY_MS = 12 * 3_600_000;
-const NO_WEBSOCKETS = 'A proxy in front of the server blocks WebSockets. Ask the host to let it pass the Upgrade and Connection headers.';
+const NO_SOCKETS =
+  'The server answers, but something blocks the connection to the room. Try another browser or network, or turn off a VPN or iCloud Private Relay. ' +
+  'If the server is behind a proxy, ask the host to let it pass WebSockets.';
 
 export class Nodes {
   /** The URL of the node that served the page. */
@@ -58,17 +60,17 @@ export class Nodes {
     for (const origin of origins) this.#ranks[origin] ??= Math.random();
     const rank = (/** @type {string} */ it) => this.#ranks[it] + Number(this.edges.has(it) !== this.edges.has(this.#home));
     this.#origins = [...new Set([this.#home, ...[...origins].sort((a, b) => rank(a) - rank(b))])];
-    if (this.proxyProblem === NO_WEBSOCKETS) this.proxyProblem = '';
+    if (this.proxyProblem === NO_SOCKETS) this.proxyProblem = '';
   }
 
   /**
-   * Browsers do not say why a WebSocket fails. If plain HTTP reaches the node meanwhile, a proxy is the cause.
+   * Browsers do not say why a socket fails. If a plain request reaches the node meanwhile, or is forbidden, something on the way is the cause.
    * @param {string} origin
    * @param {() => boolean} isStillFailing
    */
-  async checkWebSockets(origin, isStillFailing) {
+  async checkSockets(origin, isStillFailing) {
     const answer = await receive(`${origin}/web/room`, {}, SILENCE_TIMEOUT_MS).catch(() => null);
-    if (answer?.status === 426 && isStillFailing()) this.proxyProblem = NO_WEBSOCKETS;
+    if ((answer?.status === 426 || answer?.status === 403) && isStillFailing()) this.proxyProblem = NO_SOCKETS;
   }
 
   /** Goes on to the next node, unless that has happened since `origin` was asked. @param {string} origin */

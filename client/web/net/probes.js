@@ -9,7 +9,7 @@ const BURST_PROBES = 8;
 const QUICK_BURSTS = 16;
 /** Ten seconds later the drift is known. */
 const SAVING_FROM_BURSTS = QUICK_BURSTS + 10;
-/** Then a hidden page saves its battery: only one burst in so many is a whole one, and the others are a single probe. */
+/** Then a hidden page saves its battery, and a page that polls saves requests: only one burst in so many is a whole one, and the others are a single probe. */
 const SAVING_WHOLE_EVERY = 4;
 const BURST_EVERY_MS = { quick: 100, usual: 1_000 };
 /** Of readings that are taken to find the step of the page's clock. */
@@ -74,7 +74,8 @@ export class Probes {
 
   #begin() {
     this.#begun += 1;
-    const saves = document.hidden && this.#clock.bursts >= SAVING_FROM_BURSTS && this.#begun % SAVING_WHOLE_EVERY > 0;
+    const isCostly = document.hidden || this.#socket.isPolling;
+    const saves = isCostly && this.#clock.bursts >= SAVING_FROM_BURSTS && this.#begun % SAVING_WHOLE_EVERY > 0;
     [this.#burst, this.#wanted] = [[], saves ? 1 : BURST_PROBES];
     this.#probe();
   }

@@ -1,6 +1,9 @@
-// A WebSocket to whichever node answers. It says hello, notices silence, and dials the next node by itself.
+// A socket to whichever node answers. It says hello, notices silence, and dials the next node by itself.
+//
+// Each dial begins with a WebSocket. If that fails or is late, the same node is polled too, until the WebSocket answers.
 
 import { UNANSWERED, needsToken } from './failure.js';
+import { PolledSocket } from './polling.js';
 
 /** @import {Failure} from '../api.js' */
 
@@ -11,8 +14,14 @@ const SILENCE_TIMEOUT_MS = 3_500;
 const REDIAL_MS = { first: 50, max: 2_000 };
 /** Only a connection that has worked this long resets the wait. A node may accept the page and reject its next message. */
 const STABLE_MS = 5_000;
-/** After so many connections without a message, a proxy may be the cause. */
-const CLOSES_SUSPICIOUS = 3;
+/** After so many dials without a message, a proxy may be the cause. */
+const FAILURES_SUSPICIOUS = 3;
+/** Safari can leave a WebSocket connecting for ever, without any event. */
+const POLL_AFTER_MS = 1_000;
+/** After so many WebSockets in a row were welcomed and never became stable, the page only polls. */
+const STALLS_MAX = 2;
+
+/** @typedef {WebSocket | PolledSocket} Transport */
 
 /**
  * @typedef {object} Handlers
@@ -22,16 +31,23 @@ const CLOSES_SUSPICIOUS = 3;
  */
 
 export class Socket {
-  /** @type {WebSocket | null} */
+  /** Those of this dial that have not closed. @type {Set<Transport>} */
+  #transports = new Set();
+  /** The one that messages come by. @type {Transport | null} */
   #socket = null;
+  #hasPolled = false;
+  #pollTimer = 0;
+  #pollAfterMs = POLL_AFTER_MS;
   #origin = '';
   #moves = 0;
   #timer = 0;
   #isClosed = false;
   #waitMs = REDIAL_MS.first;
-  #dialledMs = 0;
-  /** Connections that have closed since the last message. */
-  #closes = 0;
+  #welcomedMs = 0;
+  #isStable = false;
+  /** Dials that have failed since the last message. */
+  #failures = 0;
+  #stalls = 0;
   #nodes;
   #path;
   #hello;
@@ -53,6 +69,10 @@ export class Socket {
     this.#dial();
   }
 
+  get isPolling() {
+    return this.isOpen && this.#socket instanceof PolledSocket;
+  }
+
   /**
    * Does nothing without a connection.
    * @template {import('../wire.js').Outgoing} Given
@@ -64,6 +84,7 @@ export class Socket {
 
   /** Gives this connection up, and dials again. @param {Failure} failure */
   async redial(failure = UNANSWERED) {
+    this.#pollAfterMs = this.isPolling ? 0 : POLL_AFTER_MS;
     this.#hangUp();
     if (failure.outcome === 'refused' && !needsToken(failure)) return this.#handlers.refused(failure);
     this.#handlers.lost();
@@ -82,43 +103,98 @@ export class Socket {
 
   #hangUp() {
     clearTimeout(this.#timer);
-    if (this.#socket) this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
-    this.#socket?.close();
-    [this.#socket, this.isOpen] = [null, false];
+    clearTimeout(this.#pollTimer);
+    for (const transport of this.#transports) this.#drop(transport);
+    this.#socket = null;
+    this.isOpen = false;
+  }
+
+  /** @param {Transport} transport */
+  #drop(transport) {
+    this.#transports.delete(transport);
+    transport.onmessage = transport.onclose = null;
+    transport.close();
   }
 
   #dial() {
-    this.#dialledMs = performance.now();
     [this.#origin, this.#moves] = [this.#nodes.origin, this.#nodes.moves];
-    try {
-      this.#socket = new WebSocket(this.#origin.replace(/^http/, 'ws') + this.#path);
-    } catch {
-      // The browser forbids this address, as it does plain HTTP to a page that came by HTTPS.
-      return void this.redial();
-    }
-    const socket = this.#socket;
-    /** @returns {import('../wire.js').Outgoing} */
-    const hello = () => ({ type: 'hello', version: VERSION, token: this.#nodes.token, ...this.#hello });
-    socket.onopen = () => socket.send(JSON.stringify(hello()));
-    socket.onclose = () => {
-      this.#closes += 1;
-      if (this.#closes >= CLOSES_SUSPICIOUS) this.#nodes.checkWebSockets(this.#origin, () => this.#closes > 0);
-      this.redial();
-    };
-    socket.onmessage = ({ data }) => this.#take(performance.now() * 1e6, data);
+    this.#hasPolled = false;
     this.#expectMore();
+    if (this.#stalls >= STALLS_MAX) return this.#poll();
+    try {
+      const socket = new WebSocket(this.#origin.replace(/^http/, 'ws') + this.#path);
+      socket.onopen = () => socket.send(JSON.stringify(this.#greeting()));
+      this.#listen(socket);
+      this.#pollTimer = setTimeout(() => this.#poll(), this.#pollAfterMs);
+    } catch {
+      // The browser has no WebSockets, or forbids this one.
+      this.#poll();
+    }
+  }
+
+  #poll() {
+    if (this.#hasPolled) return;
+    this.#hasPolled = true;
+    this.#listen(new PolledSocket(this.#nodes, this.#origin, this.#path, this.#greeting()));
+  }
+
+  /** @returns {import('../wire.js').Outgoing} */
+  #greeting() {
+    return { type: 'hello', version: VERSION, token: this.#nodes.token, ...this.#hello };
+  }
+
+  /** @param {Transport} transport */
+  #listen(transport) {
+    this.#transports.add(transport);
+    transport.onclose = () => {
+      if (transport === this.#socket) return this.#fail();
+      this.#drop(transport);
+      this.#poll();
+      if (this.#transports.size === 0) this.#fail();
+    };
+    transport.onmessage = (/** @type {{data: string}} */ { data }) => {
+      const cameNs = performance.now() * 1e6;
+      if (transport !== this.#socket) this.#use(transport);
+      this.#take(cameNs, data);
+    };
+  }
+
+  /** A WebSocket replaces polling, even if it answers later. @param {Transport} transport */
+  #use(transport) {
+    this.#socket = transport;
+    if (transport instanceof PolledSocket) return;
+    clearTimeout(this.#pollTimer);
+    for (const other of this.#transports) if (other !== transport) this.#drop(other);
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    this.#handlers.lost();
+  }
+
+  /** The connection has closed or fallen silent, and the node has given no reason. */
+  #fail() {
+    if (!this.isOpen) {
+      this.#stalls = 0;
+      this.#failures += 1;
+      if (this.#failures >= FAILURES_SUSPICIOUS) this.#nodes.checkSockets(this.#origin, () => this.#failures > 0);
+    } else if (!this.isPolling) {
+      this.#stalls = this.#isStable ? 0 : this.#stalls + 1;
+    }
+    this.redial();
   }
 
   /** @param {number} cameNs @param {string} text */
   #take(cameNs, text) {
     const message = JSON.parse(text);
-    this.#closes = 0;
+    this.#failures = 0;
     if (message.origins) this.#nodes.learn(message.origins, [...(message.edges ?? []), ...(message.is_edge ? [this.#origin] : [])]);
     if (message.type === 'bye') return void this.redial(message.error);
     this.#expectMore();
     if (message.type === 'welcome') {
       this.isOpen = true;
-    } else if (performance.now() - this.#dialledMs >= STABLE_MS) {
+      this.#isStable = false;
+      this.#welcomedMs = performance.now();
+    } else if (performance.now() - this.#welcomedMs >= STABLE_MS) {
+      this.#isStable = true;
       this.#waitMs = REDIAL_MS.first;
     }
     this.#handlers.message(message, cameNs);
@@ -127,6 +203,6 @@ export class Socket {
 
   #expectMore() {
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.redial(), SILENCE_TIMEOUT_MS);
+    this.#timer = setTimeout(() => this.#fail(), SILENCE_TIMEOUT_MS);
   }
 }
