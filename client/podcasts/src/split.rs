@@ -2,18 +2,23 @@
 
 use std::ffi::OsString;
 use std::fs::File;
-use std::io::{ErrorKind, Read};
+use std::io::{self, ErrorKind, Read};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::Error;
 use crate::chapters::Chapter;
+use crate::{Error, text};
 
 /// Two hours still fit into a track when they have to be converted to FLAC.
 pub const PART_MS_MAX: u32 = 2 * 3600 * 1000;
+/// How the system words the errors of a full disk, which ffmpeg repeats.
+const DISK_FULL: [&str; 3] =
+    ["No space left on device", "Disk quota exceeded", "Disc quota exceeded"];
+/// Of ffmpeg's reason in a message.
+const REASON_BYTES_MAX: usize = 200;
 
 /// A stretch of a book.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,26 +63,54 @@ pub fn cut(book: &Path, part: &Part, is_last: bool) -> Result<Cut, Error> {
     let format = demuxer(book)?;
     // A copy of FLAC would state the length of the whole.
     let codec = if format == "flac" { "flac" } else { "copy" };
-    let folder = TempDir::with_prefix("jam-part-")?;
+    let folder = TempDir::with_prefix("jam-part-").map_err(unusable_folder)?;
     if let Ok(Some(cover)) = jam_media::cover(book) {
-        std::fs::write(folder.path().join("cover.jpg"), cover.bytes)?;
+        std::fs::write(folder.path().join("cover.jpg"), cover.bytes).map_err(unusable_folder)?;
     }
     let output = Cut { path: folder.path().join("Part"), _folder: folder };
     let mut command = Command::new("ffmpeg");
-    command.args(["-nostdin", "-y", "-protocol_whitelist", "file", "-f", format]);
+    command.args(["-nostdin", "-v", "error", "-y", "-protocol_whitelist", "file", "-f", format]);
     command.args(["-ss", &format!("{}ms", part.span_ms.start), "-i"]).arg(file_url(book));
     if !is_last {
         command.args(["-t", &format!("{}ms", part.span_ms.len())]);
     }
     command.args(["-map", "0:a:0", "-map_chapters", "-1", "-c:a", codec]);
     command.args(["-fflags", "+bitexact", "-f", format]).arg(file_url(&output.path));
-    let advice = match command.stdout(Stdio::null()).stderr(Stdio::null()).status() {
-        Ok(status) if status.success() => return Ok(output),
-        Ok(_) => "ffmpeg can't split it; convert it to M4B or MP3",
-        Err(error) if error.kind() == ErrorKind::NotFound => "has to be split; install ffmpeg",
-        Err(error) => return Err(error.into()),
+    let ran = match command.stdout(Stdio::null()).stderr(Stdio::piped()).output() {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            return Err(too_long("has to be split; install ffmpeg"));
+        }
+        ran => ran?,
     };
-    Err(Error::Invalid(format!("the book is too long for one track, and {advice}")))
+    check_log(&String::from_utf8_lossy(&ran.stderr), ran.status.success()).map(|()| output)
+}
+
+/// ffmpeg may succeed although the end of its output was not written.
+pub(crate) fn check_log(log: &str, has_succeeded: bool) -> Result<(), Error> {
+    if DISK_FULL.iter().any(|words| log.contains(words)) {
+        return Err(unusable_folder(io::Error::new(ErrorKind::StorageFull, "it is full")));
+    }
+    if has_succeeded {
+        return Ok(());
+    }
+    // What precedes the colon may be the path.
+    let reason = log.lines().next().and_then(|line| line.rsplit(": ").next());
+    let reason = text::one_line(reason.unwrap_or("no reason given"));
+    let reason = text::cut(&reason, REASON_BYTES_MAX);
+    Err(too_long(&format!("ffmpeg can't split it ({reason}); encode it again as M4B or MP3")))
+}
+
+fn too_long(advice: &str) -> Error {
+    Error::Invalid(format!("the book is too long for one track, and {advice}"))
+}
+
+fn unusable_folder(error: io::Error) -> Error {
+    let folder = text::one_line(&std::env::temp_dir().to_string_lossy());
+    let variable = if cfg!(windows) { "TMP" } else { "TMPDIR" };
+    let message = format!(
+        "the temporary folder {folder} can't take a part of the book ({error}); free some space there, or set {variable} to another folder"
+    );
+    io::Error::new(error.kind(), message).into()
 }
 
 /// ffmpeg's name for the container of a file.

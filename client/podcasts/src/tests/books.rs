@@ -9,7 +9,7 @@ use jam_media::Limits;
 use proptest::prelude::*;
 
 use crate::chapters::Chapter;
-use crate::split::{PART_MS_MAX, Part, cut, plan};
+use crate::split::{PART_MS_MAX, Part, check_log, cut, plan};
 
 /// Six seconds, in two chapters.
 fn book(folder: &Path, output: &str) -> PathBuf {
@@ -44,6 +44,23 @@ fn chapters_are_read_from_each_format_and_a_part_plays() {
         // Ogg is cut at pages of a second.
         assert!((2900..=4100).contains(&length_ms), "{output}: {length_ms}");
     }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_full_temporary_folder_is_named_and_the_book_is_not_blamed() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let mut ffmpeg = Command::new("ffmpeg");
+    ffmpeg.args(["-nostdin", "-v", "error", "-y", "-i"]).arg(book(folder.path(), "a.m4b"));
+    let ran = ffmpeg.args(["-map", "0:a:0", "-c:a", "copy", "-f", "mp4", "/dev/full"]).output();
+    let log = String::from_utf8(ran.expect("it runs").stderr).expect("text");
+    for has_succeeded in [false, true] {
+        let said = check_log(&log, has_succeeded).expect_err("it is full").to_string();
+        assert!(said.contains(&*std::env::temp_dir().to_string_lossy()), "{said}");
+        assert!(said.contains("full") && !said.contains("M4B"), "{said}");
+    }
+    let other = check_log("a.m4b: Invalid data found\n", false).expect_err("it has failed");
+    assert!(other.to_string().contains("(Invalid data found)"), "{other}");
 }
 
 #[test]
