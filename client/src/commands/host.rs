@@ -50,7 +50,9 @@ pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failu
     output.map_err(|error| Failure::Usage(error.to_string()))?;
     let offered = offer::music_folder(typed, &args)?;
     args.folders.extend(offered);
-    let sources = Sources::ask(&args)?;
+    // A problem with the data folder is reported when that is opened.
+    let state = defaults::path(typed, &args).and_then(|data| folder::read_state(&data));
+    let sources = Sources::ask(&args, &state.ok().flatten().unwrap_or_default())?;
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
     let folder = tokio::select! {

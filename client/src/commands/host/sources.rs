@@ -1,6 +1,7 @@
 //! The folders and the server on the command line. Once the node has accepted them, they replace those of the last run,
 //! or extend them with `--add`.
 
+use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::io::ErrorKind;
@@ -9,7 +10,7 @@ use std::path::{Path, PathBuf};
 use jam_proto::error_code::ErrorCode;
 use jam_world::system;
 
-use super::folder::{Folder, SUBSONIC_PASSWORD, Server};
+use super::folder::{Folder, SUBSONIC_PASSWORD, Server, State};
 use super::subsonic;
 use crate::cli::HostArgs;
 use crate::error::Failure;
@@ -17,6 +18,8 @@ use crate::print::text;
 
 /// Of a generated name. With a number, it stays within the node's limit of 64.
 const NAME_BYTES_MAX: usize = 56;
+/// As many links as Linux follows in one path.
+const LINKS_MAX: u32 = 40;
 
 /// By default, those of the last run.
 #[derive(Default)]
@@ -36,14 +39,15 @@ struct MusicFolder {
 
 impl Sources {
     /// Validates the folders, and asks for the server's login.
-    pub fn ask(args: &HostArgs) -> Result<Self, Failure> {
+    pub fn ask(args: &HostArgs, earlier: &State) -> Result<Self, Failure> {
+        let used = used_folders(earlier);
         let music = args.folders.iter().map(|word| {
             let folder = match word.exists() {
                 true => MusicFolder { name: None, path: word.clone() },
                 false => MusicFolder::split(word.as_os_str()),
             };
             let path = jam_cli::expanded(folder.path).map_err(Failure::Usage)?;
-            Ok(MusicFolder { name: folder.name, path: validate(&path)? })
+            Ok(MusicFolder { name: folder.name, path: validate_or_await(&path, &used)? })
         });
         let music = music.collect::<Result<Vec<_>, Failure>>()?;
         let server = subsonic::ask(args)?;
@@ -81,7 +85,12 @@ impl Sources {
         if self.replaces || self.server.is_some() {
             subsonic::save(folder, self.server.clone())?;
         }
-        folder.update(|state| state.music = self.named(&state.music))?;
+        folder.update(|state| {
+            let mut used = used_folders(state);
+            used.extend(self.music.iter().map(|it| it.path.clone()));
+            state.used_folders = used.into_iter().map(PathBuf::into_os_string).collect();
+            state.music = self.named(&state.music);
+        })?;
         subsonic::discard_pending(folder)
     }
 
@@ -155,6 +164,35 @@ fn pair(name: impl AsRef<OsStr>, value: impl AsRef<OsStr>) -> OsString {
     [name.as_ref(), value.as_ref()].join(OsStr::new("="))
 }
 
+/// Earlier releases have saved only those of the last run.
+fn used_folders(state: &State) -> BTreeSet<PathBuf> {
+    let last_run = state.music.iter().map(|word| MusicFolder::split(word).path);
+    state.used_folders.iter().map(PathBuf::from).chain(last_run).collect()
+}
+
+/// As [`validate`], but a folder that was `used` before is no typing mistake. Its drive is away, and the node waits for it.
+fn validate_or_await(folder: &Path, used: &BTreeSet<PathBuf>) -> Result<PathBuf, Failure> {
+    validate(folder).or_else(|failure| {
+        let path = std::path::absolute(folder).ok().and_then(|it| resolve_absent(&it, LINKS_MAX));
+        path.filter(|path| used.contains(path) && !path.is_file()).ok_or(failure)
+    })
+}
+
+/// An absolute path without its links, of which the end need not exist. A link may lead to a drive that is away.
+fn resolve_absent(path: &Path, links_left: u32) -> Option<PathBuf> {
+    if let Ok(real) = system::real_path(path) {
+        return Some(real);
+    }
+    // On Windows, the drive itself may be absent.
+    let Some(parent) = path.parent() else { return Some(path.to_owned()) };
+    let parent = resolve_absent(parent, links_left)?;
+    let path = parent.join(path.file_name()?);
+    match fs::read_link(&path) {
+        Ok(target) => resolve_absent(&parent.join(target), links_left.checked_sub(1)?),
+        Err(_) => Some(path),
+    }
+}
+
 /// Returns the absolute path of a music folder.
 pub(super) fn validate(folder: &Path) -> Result<PathBuf, Failure> {
     let name = text::clean(&folder.to_string_lossy());
@@ -191,6 +229,32 @@ mod tests {
         let added = named(&last_run, &["/usb/Music"], false);
         assert_eq!(added, ["/ann/Music", "live=/ann/Tapes", "usb-Music=/usb/Music"]);
         assert_eq!(named(&last_run, &["/usb/Music"], true), ["/usb/Music"]);
+    }
+
+    #[test]
+    fn only_a_folder_that_was_used_before_may_be_away() -> std::io::Result<()> {
+        let temporary = tempfile::tempdir()?;
+        let home = temporary.path().canonicalize()?;
+        for empty in ["nas", "new"] {
+            fs::create_dir(home.join(empty))?;
+        }
+        for (link, target) in [("Music", "usb/Music"), ("drive", "usb"), ("loop", "loop")] {
+            std::os::unix::fs::symlink(target, home.join(link))?;
+        }
+        let state = State {
+            music: vec![pair("live", home.join("nas"))],
+            used_folders: vec![home.join("usb/Music").into()],
+            ..State::default()
+        };
+        let accepted = |typed| validate_or_await(&home.join(typed), &used_folders(&state)).ok();
+        assert_eq!(accepted("nas"), Some(home.join("nas")));
+        for typed in ["usb/Music", "usb/Music/", "Music", "drive/Music", "new/../usb/Music"] {
+            assert_eq!(accepted(typed), Some(home.join("usb/Music")), "{typed}");
+        }
+        for typed in ["usb/Musik", "usb", "new", "loop"] {
+            assert_eq!(accepted(typed), None, "{typed}");
+        }
+        Ok(())
     }
 
     #[test]
