@@ -27,6 +27,7 @@ impl Library {
                 .collect(),
             copy_budget_bytes: self.copy_budget_bytes,
             revision: self.revision,
+            unreachable: self.unreachable_items().map(|id| id.0).collect(),
             ..Default::default()
         }
     }
@@ -37,6 +38,7 @@ impl Library {
             last_source: wire.last_source,
             group_aliases: wire.group_aliases.iter().map(|alias| (alias.from, alias.to)).collect(),
             copy_budget_bytes: wire.copy_budget_bytes,
+            unreachable: wire.unreachable.iter().copied().map(ItemId).collect(),
             ..Self::default()
         };
         for source in &wire.sources {

@@ -56,6 +56,7 @@ impl Change<'_> {
                     | Kind::UnrestrictMoved(_)
                     | Kind::ClearDropped(_),
                 ) => FeatureLevel::HOUSEHOLD,
+                Some(Kind::SetUnreachable(_)) => FeatureLevel::MASTERED,
             },
         }
     }
@@ -135,6 +136,7 @@ impl Shard {
     }
 
     fn delete_item(&mut self, id: ItemId) {
+        self.library.set_unreachable(id, false);
         self.keeping_pins(id, |library| library.put(id, None));
     }
 

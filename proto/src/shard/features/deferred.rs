@@ -119,6 +119,7 @@ impl Shard {
 
     fn is_online(&self, item: &Item) -> bool {
         item.source.and_then(|id| self.library.source(id)).is_some_and(|source| source.is_online)
+            && !self.library.is_unreachable(item.id)
     }
 
     /// Going back queues a song of the history, which may have been deferred since it played.

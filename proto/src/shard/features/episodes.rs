@@ -81,7 +81,18 @@ impl Shard {
         selection: Selection,
         is_shuffled: bool,
     ) -> Vec<Member<'_>> {
-        let mut members = self.members(viewer, selection, !is_shuffled);
+        self.members_to_play_with(viewer, selection, is_shuffled, false)
+    }
+
+    /// `waits` is as for [`Self::is_member`].
+    pub(in crate::shard) fn members_to_play_with(
+        &self,
+        viewer: &Viewer,
+        selection: Selection,
+        is_shuffled: bool,
+        waits: bool,
+    ) -> Vec<Member<'_>> {
+        let mut members = self.members_with(viewer, selection, !is_shuffled, waits);
         if selection == Selection::Library {
             members.retain(|member| !self.library.is_dropped(member.item));
         }

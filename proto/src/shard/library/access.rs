@@ -100,10 +100,26 @@ impl Shard {
         selection: Selection,
         is_ordered: bool,
     ) -> Vec<Member<'_>> {
+        self.members_with(viewer, selection, is_ordered, false)
+    }
+
+    /// Whether an item counts as one of a selection. With `waits`, so does a missing one whose file is expected back.
+    pub(in crate::shard) fn is_member(&self, item: &Item, waits: bool) -> bool {
+        self.state_of(item) != ItemState::Missing || waits && self.library.is_unreachable(item.id)
+    }
+
+    /// `waits` is as for [`Self::is_member`].
+    pub(in crate::shard) fn members_with(
+        &self,
+        viewer: &Viewer,
+        selection: Selection,
+        is_ordered: bool,
+        waits: bool,
+    ) -> Vec<Member<'_>> {
         let is_seen = |item: &&Arc<Item>| viewer.sees(item);
         let mut items: Vec<_> = match selection {
             Selection::Mix(id) => return self.mix_members(viewer, id),
-            Selection::Playlist(id) => return self.playlist_members(viewer, id),
+            Selection::Playlist(id) => return self.playlist_members(viewer, id, waits),
             Selection::Library => self.library.items().filter(is_seen).collect(),
             Selection::Group(group) => self.library.items_in(group).filter(is_seen).collect(),
             Selection::Song(id) => self.item_for(viewer, id).into_iter().collect(),
@@ -111,7 +127,7 @@ impl Shard {
                 self.library.items_of(track).filter(is_seen).take(1).collect()
             }
         };
-        items.retain(|item| self.state_of(item) != ItemState::Missing);
+        items.retain(|item| self.is_member(item, waits));
         self.keep_best_encodings(&mut items);
         if is_ordered {
             sort_by_album(&mut items);

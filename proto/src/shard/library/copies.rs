@@ -33,7 +33,9 @@ impl Shard {
 
     fn state_of_file(&self, item: &Item) -> ItemState {
         match item.source.filter(|_| !item.is_missing).and_then(|id| self.library.source(id)) {
-            Some(source) if source.is_online => ItemState::Indexed,
+            Some(source) if source.is_online && !self.library.is_unreachable(item.id) => {
+                ItemState::Indexed
+            }
             Some(_) => ItemState::Offline,
             None => ItemState::Missing,
         }

@@ -7,7 +7,7 @@ use crate::author::FORGOTTEN_NAME;
 use crate::command::Rejection;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
-use crate::library::{ItemId, ItemState, Member, PlaylistId, Viewer};
+use crate::library::{ItemId, Member, PlaylistId, Viewer};
 use crate::people::Kind;
 use crate::playlists::{Entry, Mark, Playlist, User, Visibility};
 use crate::shard::Shard;
@@ -60,12 +60,12 @@ impl Shard {
         &self,
         viewer: &Viewer,
         id: PlaylistId,
+        waits: bool,
     ) -> Vec<Member<'_>> {
         let member = |entry: &Entry| {
             let item = self.library.item(entry.item).filter(|item| self.may_use(viewer, item))?;
             let item = self.playable_encoding(viewer, item);
-            (self.state_of(item) != ItemState::Missing)
-                .then_some(Member { key: entry.id.into(), item })
+            self.is_member(item, waits).then_some(Member { key: entry.id.into(), item })
         };
         self.playlist_seen_by(viewer, id)
             .iter()

@@ -1,11 +1,14 @@
 //! Orders without a leader, a source or a clock, with late or bad input, and at scale.
 
 use jam_proto::error_code::ErrorCode;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::{ItemId, SourceId};
 use jam_proto::order::RowId;
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1 as log;
 use jam_reference::{Control, Repeat, Song};
 use log::change_order::Kind as Change;
+use log::library_change::Kind;
 use proptest::prelude::*;
 
 use super::jam::{ANN, CAT, Jam, NODE};
@@ -88,6 +91,52 @@ fn damaged_files_are_left_out() {
         assert_eq!(jam.change(NODE, Change::Fill(log::FillOrder { unplayable }), None), Ok(()));
     }
     assert_eq!(jam.listen(99), [6, 8, 3, 5]);
+}
+
+fn set_unreachable(jam: &mut Jam, items: &[Song], unreachable: bool) {
+    let set = log::SetUnreachable { source: 1, items: items.to_vec(), unreachable };
+    let kind = Some(log::folder_change::Kind::SetUnreachable(set));
+    assert_eq!(jam.ask(NODE, Kind::Folder(log::FolderChange { kind })), Ok(()));
+}
+
+fn index(jam: &mut Jam, batch: log::IndexFiles) {
+    let batches = jam.shard.library().source(SourceId(1)).expect("the source").batches;
+    let batch = log::IndexFiles { source: 1, batches, ..batch };
+    assert_eq!(jam.ask(NODE, Kind::IndexFiles(batch)), Ok(()));
+}
+
+/// Of an album and two requests, only the first songs could be played.
+fn after_an_outage(missing: &[Song]) -> Jam {
+    let mut jam = Jam::at_level(FeatureLevel::MASTERED, &[4, 2]);
+    jam.play_album(0);
+    jam.does(CAT, Control::Request(vec![5, 6], false));
+    set_unreachable(&mut jam, &[2, 3, 4, 6], true);
+    index(&mut jam, log::IndexFiles { missing: missing.to_vec(), ..Default::default() });
+    jam.restart();
+    assert_eq!(jam.listen(99), [1, 5]);
+    jam
+}
+
+#[test]
+fn unreachable_songs_keep_their_places_also_while_they_are_missing() {
+    let mut jam = after_an_outage(&[3, 4, 6]);
+    let found = |item| {
+        let details = jam.shard.library().item(ItemId(item)).map(|it| it.details());
+        log::IndexedFile { item, details }
+    };
+    let files = [3, 4, 6].map(found).to_vec();
+    index(&mut jam, log::IndexFiles { files, ..Default::default() });
+    set_unreachable(&mut jam, &[2], false);
+    assert_eq!(jam.listen(99), [6, 2, 3, 4]);
+}
+
+#[test]
+fn missing_songs_leave_the_order_when_they_are_no_longer_expected() {
+    let mut jam = after_an_outage(&[2, 3, 4, 6]);
+    assert!(jam.order().list().is_some());
+    set_unreachable(&mut jam, &[2, 3, 4, 6], false);
+    jam.catch_up();
+    assert!(jam.order().list().is_none());
 }
 
 #[test]

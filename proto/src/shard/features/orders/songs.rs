@@ -18,7 +18,7 @@ pub(super) enum Readiness {
     Ready(Arc<Song>),
     /// The rows behind it wait for its copy.
     Uncopied(ItemId),
-    /// It is passed over until its source is back.
+    /// It is passed over until its source or its file is back.
     Offline,
     /// It is deleted, or may not be played in this room.
     Gone,
@@ -57,14 +57,16 @@ impl Shard {
         if list.plan.arrangement.is_some() {
             return list.playable().filter(|it| self.item_for(viewer, it.item).is_ok()).collect();
         }
+        // A list that has begun must not end while its disk is away. The whole library never ends.
+        let waits = list.id != 0 && !list.is_automatic();
         let Some(selection) = Selection::parse(&list.plan.selection) else {
             let chosen = (1..).zip(&list.plan.items).filter_map(|(key, id)| {
                 let item = self.item_for(viewer, ItemId(*id)).ok()?;
-                (self.state_of(item) != ItemState::Missing).then(|| Slot::new(key, item.id))
+                self.is_member(item, waits).then(|| Slot::new(key, item.id))
             });
             return chosen.collect();
         };
-        let members = self.members_to_play(viewer, selection, !is_ordered).into_iter();
+        let members = self.members_to_play_with(viewer, selection, !is_ordered, waits).into_iter();
         members.map(|member| Slot::new(member.key as u32, member.item.id)).collect()
     }
 
@@ -74,7 +76,9 @@ impl Shard {
         if list.seed != 0 && self.library.spoken().next().is_some() {
             members.retain(|slot| !self.library.is_spoken(slot.item));
         }
-        let has_all = !only_copied && self.library.sources().all(|(_, source)| source.is_online);
+        let has_all = !only_copied
+            && self.library.unreachable_items().next().is_none()
+            && self.library.sources().all(|(_, source)| source.is_online);
         let is_available =
             |state| state == ItemState::Copied || !only_copied && state == ItemState::Indexed;
         list.with_songs(members, |id| {
@@ -128,6 +132,7 @@ impl Shard {
                     (Some(song), _) => song,
                     (None, ItemState::Indexed) => return Readiness::Uncopied(item.id),
                     (None, ItemState::Offline) => return Readiness::Offline,
+                    (None, _) if self.library.is_unreachable(item.id) => return Readiness::Offline,
                     (None, _) => return Readiness::Gone,
                 }
             }

@@ -16,6 +16,7 @@ impl Shard {
         if new.track.is_none() && new.copy_state == CopyState::Moved {
             self.set_aside(&old, &new);
         }
+        self.library.set_unreachable(new.id, false);
         self.put_item(new);
     }
 
@@ -48,6 +49,7 @@ impl Shard {
         self.put_item(Item { id: present.id, ..new.clone() });
         self.put_item(new);
         self.delete_item(drop);
+        self.library.set_unreachable(keep, false);
         self.library.item_aliases.insert(drop, keep);
         self.library.positions.merge(keep, drop);
         self.merge_likes(keep, drop);

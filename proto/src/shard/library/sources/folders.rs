@@ -39,6 +39,16 @@ impl Shard {
                 Ok(Answer::default())
             }
             Kind::VerifyCopy(verified) => self.verify_copy(verified, times),
+            Kind::SetUnreachable(set) => {
+                let (source, _) = self.expect_source(set.source)?;
+                for id in set.items.iter().copied().map(ItemId) {
+                    let item = self.library.item(id).filter(|item| item.source == Some(source));
+                    if let Some(id) = item.map(|item| item.id) {
+                        self.library.set_unreachable(id, set.unreachable);
+                    }
+                }
+                Ok(Answer::default())
+            }
             _ if !sender.operates => Err(Denial::NeedsOperator.into()),
             Kind::UnrestrictMoved(source) => Ok(self.unrestrict_moved(SourceId(*source))),
             Kind::ClearDropped(room) => {
@@ -115,6 +125,7 @@ impl Shard {
             if referenced.contains(&item.id) || before.is_limited(item) || !item.regions.is_empty()
             {
                 self.edit_item(item.id, |item| (item.is_missing, item.track) = (true, None));
+                self.library.set_unreachable(item.id, false);
             } else {
                 self.delete_item(item.id);
             }

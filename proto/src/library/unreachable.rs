@@ -1,0 +1,29 @@
+//! The songs whose files can't be read now, and are expected back. Orders pass over them and keep their places.
+
+use super::{ItemId, Library};
+
+impl Library {
+    /// Whether an item's file is expected back: reading it fails, it is being written, or it has been missing for a short time.
+    #[doc(hidden)]
+    pub fn is_unreachable(&self, id: ItemId) -> bool {
+        self.unreachable.contains(&id)
+    }
+
+    /// All such items, by id.
+    #[doc(hidden)]
+    pub fn unreachable_items(&self) -> impl Iterator<Item = ItemId> {
+        self.unreachable.iter().copied()
+    }
+
+    pub(crate) fn set_unreachable(&mut self, id: ItemId, is_unreachable: bool) {
+        if self.is_unreachable(id) == is_unreachable {
+            return;
+        }
+        self.revision += 1;
+        if is_unreachable {
+            self.unreachable.insert(id);
+        } else {
+            self.unreachable.remove(&id);
+        }
+    }
+}
