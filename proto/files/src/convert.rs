@@ -26,6 +26,9 @@ const SAMPLE_TIME_LIMIT: Duration = Duration::from_secs(60);
 const OUTPUT_BYTES_MAX: u64 = 2 << 30;
 /// Bytes that are kept of ffmpeg's messages.
 const LOG_BYTES_MAX: u64 = 1 << 20;
+/// How the system words the errors of a full disk, which ffmpeg repeats.
+const DISK_FULL: [&str; 3] =
+    ["No space left on device", "Disk quota exceeded", "Disc quota exceeded"];
 
 /// An installed ffmpeg.
 #[derive(Clone, Debug)]
@@ -33,6 +36,15 @@ pub struct Ffmpeg {
     program: PathBuf,
     scratch: PathBuf,
     time_limit: Duration,
+}
+
+/// What is converted of a file.
+#[derive(Clone, Copy)]
+enum Extent {
+    /// Enough for its tags and its fingerprint.
+    Sample,
+    /// Without `secs`, up to its end.
+    Part { from_secs: u32, secs: Option<u32> },
 }
 
 /// The reason for a refusal, which mentions ffmpeg if that would have helped.
@@ -79,7 +91,7 @@ impl Ffmpeg {
         let read = |flac: NamedTempFile| {
             jam_media::read_header_and_more(Box::new(flac.into_file()), limits)
         };
-        let (sample, log) = self.run(path, format, true)?;
+        let (sample, log) = self.run(path, format, Extent::Sample)?;
         let (header, more) = read(sample)?;
         let length_ms = match stated_length_ms(&log) {
             Some(length_ms) => length_ms,
@@ -104,7 +116,7 @@ impl Ffmpeg {
     /// # Errors
     /// If ffmpeg fails.
     pub fn cover(&self, path: &Path, format: Convertible) -> Result<Option<Cover>, Refusal> {
-        jam_media::read_cover(Box::new(self.run(path, format, true)?.0.into_file()))
+        jam_media::read_cover(Box::new(self.run(path, format, Extent::Sample)?.0.into_file()))
     }
 
     /// Converts a file, with its tags and cover. One ffmpeg build on one machine always makes the same bytes of it.
@@ -112,7 +124,22 @@ impl Ffmpeg {
     /// # Errors
     /// If ffmpeg fails, takes more than ten minutes, or makes more than 2 GiB.
     pub fn convert(&self, path: &Path, format: Convertible) -> Result<NamedTempFile, Refusal> {
-        let (flac, _) = self.run(path, format, false)?;
+        self.convert_part(path, format, 0, None)
+    }
+
+    /// As [`Self::convert`], for so many seconds of a file or all the rest. In lossless formats the start is exact.
+    ///
+    /// # Errors
+    /// As [`Self::convert`].
+    #[doc(hidden)]
+    pub fn convert_part(
+        &self,
+        path: &Path,
+        format: Convertible,
+        from_secs: u32,
+        secs: Option<u32>,
+    ) -> Result<NamedTempFile, Refusal> {
+        let (flac, _) = self.run(path, format, Extent::Part { from_secs, secs })?;
         if flac.as_file().metadata().map_err(failed)?.len() >= OUTPUT_BYTES_MAX {
             return Err(Refusal::OutOfBounds("more than 2 GiB of sound".to_owned()));
         }
@@ -124,21 +151,27 @@ impl Ffmpeg {
         &self,
         path: &Path,
         format: Convertible,
-        is_sample: bool,
+        extent: Extent,
     ) -> Result<(NamedTempFile, String), Refusal> {
-        let limit =
-            if is_sample { self.time_limit.min(SAMPLE_TIME_LIMIT) } else { self.time_limit };
+        let (from_secs, secs, limit) = match extent {
+            Extent::Sample => (0, Some(3), self.time_limit.min(SAMPLE_TIME_LIMIT)),
+            Extent::Part { from_secs, secs } => (from_secs, secs, self.time_limit),
+        };
         let output =
             NamedTempFile::with_prefix_in("jam-convert-", &self.scratch).map_err(failed)?;
         let mut reason = String::new();
         // A picture that FLAC can't hold must not cost the song.
         for picture in [&["-map", "0:v:0?", "-c:v", "copy"][..], &[]] {
-            let mut command = self.command(path, format).map_err(failed)?;
-            if is_sample {
-                command.args(["-t", "3"]);
+            let mut command = self.command(path, format, from_secs).map_err(failed)?;
+            if let Some(secs) = secs {
+                command.arg("-t").arg(secs.to_string());
             }
             command.args(picture).arg(file_url(output.path()));
             let (succeeded, log) = wait_for(command, limit).map_err(failed)?;
+            // ffmpeg may succeed although the end of its output was not written.
+            if log.lines().any(is_about_full_disk) {
+                return Err(failed(io::Error::other("the disk for temporary files is full")));
+            }
             if succeeded {
                 return Ok((output, log));
             }
@@ -153,11 +186,14 @@ impl Ffmpeg {
         Err(Refusal::Damaged(format!("ffmpeg can't convert this {} file ({reason})", name(format))))
     }
 
-    fn command(&self, path: &Path, format: Convertible) -> io::Result<Command> {
+    fn command(&self, path: &Path, format: Convertible, from_secs: u32) -> io::Result<Command> {
         let mut command = Command::new(&self.program);
         command.env_remove("FFREPORT").env("AV_LOG_FORCE_NOCOLOR", "1");
         command.args(["-nostdin", "-hide_banner", "-nostats", "-loglevel", "level+info", "-y"]);
         command.args(["-protocol_whitelist", "file", "-f", demuxer(path, format)?]);
+        if from_secs > 0 {
+            command.arg("-ss").arg(from_secs.to_string());
+        }
         command.args(["-threads", "1", "-i"]).arg(file_url(path));
         command.args(["-map", "0:a:0", "-map_chapters", "-1", "-c:a", "flac"]);
         match format {
@@ -224,6 +260,11 @@ fn wait_for(mut command: Command, limit: Duration) -> io::Result<(bool, String)>
         )));
     };
     Ok((child.wait()?.success(), String::from_utf8_lossy(&log?).into_owned()))
+}
+
+/// Tags are logged too, at another level.
+fn is_about_full_disk(line: &str) -> bool {
+    !line.contains("[info]") && DISK_FULL.iter().any(|words| line.contains(words))
 }
 
 /// From the line `Duration: 00:03:05.33, …`. Tags are indented further.

@@ -36,6 +36,24 @@ fn a_conversion_keeps_tags_and_length_and_is_repeatable() {
 }
 
 #[test]
+fn a_part_of_a_lossless_image_has_the_samples_of_the_whole() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let ffmpeg = installed(folder.path());
+    let path = folder.path().join("image.wv");
+    encode(&path);
+    let track = |from_secs: u32, secs: Option<u32>| {
+        let flac = ffmpeg.convert_part(&path, Convertible::WavPack, from_secs, secs).expect("FLAC");
+        let start = 160 - 75 * from_secs;
+        let tags = jam_media::Details::default();
+        let mut wav = Vec::new();
+        jam_media::write_excerpt(Box::new(flac.into_file()), start, start + 100, &tags, &mut wav)
+            .expect("a track");
+        wav
+    };
+    assert!(track(2, Some(2)) == track(0, None));
+}
+
+#[test]
 fn a_file_can_t_choose_the_demuxer() {
     let folder = tempfile::tempdir().expect("a folder");
     encode(&folder.path().join("other.wav"));
