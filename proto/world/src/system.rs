@@ -9,6 +9,10 @@ mod linux;
 mod macos;
 #[cfg(not(target_os = "linux"))]
 mod no_inotify;
+#[cfg(not(target_os = "linux"))]
+mod no_procfs;
+#[cfg(target_os = "linux")]
+mod procfs;
 #[cfg(unix)]
 mod unix;
 #[cfg(windows)]
@@ -22,6 +26,10 @@ pub use linux::*;
 pub use macos::*;
 #[cfg(not(target_os = "linux"))]
 pub use no_inotify::FolderWatches;
+#[cfg(not(target_os = "linux"))]
+pub use no_procfs::*;
+#[cfg(target_os = "linux")]
+pub use procfs::*;
 #[cfg(unix)]
 pub use unix::*;
 #[cfg(windows)]

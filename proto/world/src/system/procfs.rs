@@ -1,0 +1,96 @@
+//! What Linux's `/proc` says about mounts and open files. Reading it wakes no disk, and does not hang on a mount.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+/// Describes the mounts above, at and below a folder, whose path must have no links. Compare the result for equality only.
+///
+/// # Errors
+/// If the table of mounts can't be read.
+pub fn mounts_around(folder: &Path) -> io::Result<Vec<u8>> {
+    Ok(select_mounts(&fs::read("/proc/self/mountinfo")?, folder))
+}
+
+/// `table` has the format of proc_pid_mountinfo(5). The options that follow the mount point change no file, and are left out.
+fn select_mounts(table: &[u8], folder: &Path) -> Vec<u8> {
+    const MOUNT_POINT: usize = 4;
+    let escape = |byte: &u8| match byte {
+        b' ' | b'\t' | b'\n' | b'\\' => format!("\\{byte:03o}").into_bytes(),
+        _ => vec![*byte],
+    };
+    let folder: Vec<u8> = folder.as_os_str().as_bytes().iter().flat_map(escape).collect();
+    let folder = Path::new(OsStr::from_bytes(&folder));
+    let mut selected = Vec::new();
+    for line in table.split(|byte| *byte == b'\n') {
+        let fields: Vec<&[u8]> = line.split(|byte| *byte == b' ').take(MOUNT_POINT + 1).collect();
+        let Some(point) = fields.get(MOUNT_POINT) else { continue };
+        let point = Path::new(OsStr::from_bytes(point));
+        if point.starts_with(folder) || folder.starts_with(point) {
+            selected.extend(fields.join(&b' '));
+            selected.push(b'\n');
+        }
+    }
+    selected
+}
+
+/// The files below a folder that a process has open for writing, relative to it. The folder's path must have no links.
+/// Only root sees the processes of other users.
+pub fn files_open_for_writing(folder: &Path) -> BTreeSet<PathBuf> {
+    let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten();
+    let mut files = BTreeSet::new();
+    for process in entries(Path::new("/proc")).map(|entry| entry.path()) {
+        for descriptor in entries(&process.join("fd")) {
+            let target = fs::read_link(descriptor.path()).unwrap_or_default();
+            if let Ok(path) = target.strip_prefix(folder)
+                && is_writable(&process.join("fdinfo").join(descriptor.file_name()))
+            {
+                files.insert(path.to_owned());
+            }
+        }
+    }
+    files
+}
+
+/// By proc_pid_fdinfo(5), whose flags are those of open(2) in octal.
+fn is_writable(fdinfo: &Path) -> bool {
+    const O_ACCMODE: u32 = 0o3;
+    let info = fs::read_to_string(fdinfo).unwrap_or_default();
+    let flags = info.lines().find_map(|line| line.strip_prefix("flags:"));
+    let flags = flags.and_then(|flags| u32::from_str_radix(flags.trim(), 8).ok());
+    flags.is_some_and(|flags| flags & O_ACCMODE != 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_mounts_that_change_a_folder_are_selected() {
+        let select = |point: &str, options: &str| {
+            let table = format!("36 35 98:0 / {point} {options} shared:1 - ext4 /dev/sda1 rw\n");
+            select_mounts(table.as_bytes(), Path::new("/home/ann/My Music"))
+        };
+        for point in ["/", "/home", r"/home/ann/My\040Music", r"/home/ann/My\040Music/a/b/nas"] {
+            assert!(!select(point, "rw").is_empty(), "{point}");
+            assert_eq!(select(point, "rw"), select(point, "ro"));
+        }
+        for point in ["/media/usb", "/home/ann/My", r"/home/ann/My\040Musicals"] {
+            assert!(select(point, "rw").is_empty(), "{point}");
+        }
+    }
+
+    #[test]
+    fn a_file_is_listed_until_its_writer_closes_it() -> io::Result<()> {
+        let temporary = tempfile::tempdir()?;
+        let folder = temporary.path().canonicalize()?;
+        let writer = fs::File::create(folder.join("song.mp3"))?;
+        let _reader = fs::File::open(folder.join("song.mp3"))?;
+        assert_eq!(files_open_for_writing(&folder), BTreeSet::from([PathBuf::from("song.mp3")]));
+        drop(writer);
+        assert!(files_open_for_writing(&folder).is_empty());
+        Ok(())
+    }
+}
