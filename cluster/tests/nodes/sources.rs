@@ -5,6 +5,7 @@ mod albums;
 mod browsing;
 mod copies;
 mod disk;
+mod drives;
 mod edits;
 pub mod folder;
 mod identity;

@@ -98,6 +98,7 @@ impl Members {
         let mut cache = self.lock();
         if library.revision() != cache.library.revision() {
             if !library.sources().eq(cache.library.sources())
+                || !library.unreachable_items().eq(cache.library.unreachable_items())
                 || library.changed_since(&cache.library).any(|(old, new)| changes_lists(old, new))
             {
                 cache.generation += 1;

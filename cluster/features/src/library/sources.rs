@@ -4,6 +4,7 @@
 //! changed files (`headers`), matches them to items (`identity`) and commits the result (`scan`). Other nodes reach it through `peers`.
 //! Every access to a folder goes through `root`, so a hung mount holds only a few threads of its own.
 //! Songs follow their files out of a `dropped` source (`arrivals`, `doubles`), and `compare` checks the copies of changed files.
+//! A scan leaves out the files that are being written (`writing`), and songs wait for files that can't be read (`unreachable`).
 //! A source may also be a Subsonic server (`remote`).
 
 mod arrivals;
@@ -20,6 +21,7 @@ mod identity;
 mod lyrics;
 mod monitor;
 mod notifications;
+mod obstacle;
 mod overlap;
 mod peers;
 mod prepare;
@@ -29,7 +31,9 @@ mod root;
 mod scan;
 mod stamp;
 mod status;
+mod unreachable;
 mod walk;
+mod writing;
 
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -97,6 +101,7 @@ impl Sources {
             self.monitor(folder),
             scan::run(self, folder),
             Box::pin(self.compare_copies(folder)),
+            Box::pin(unreachable::retry(folder)),
             folder.schedule()
         );
     }

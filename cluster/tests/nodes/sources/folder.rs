@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 use tempfile::TempDir;
 
@@ -37,8 +38,12 @@ impl Music {
         path
     }
 
+    /// As a copy that keeps an old time, so that no scan waits for more of it.
     pub fn write(&self, path: impl AsRef<Path>, bytes: &[u8]) {
-        fs::write(self.path(path), bytes).expect("written");
+        let path = self.path(path);
+        fs::write(&path, bytes).expect("written");
+        let earlier = SystemTime::now() - Duration::from_secs(3600);
+        fs::File::open(path).and_then(|file| file.set_modified(earlier)).expect("a time");
     }
 
     /// A song of one second.

@@ -8,6 +8,7 @@ use jam_cluster::config::CommandLine;
 use jam_cluster::group::shard::Group;
 use jam_cluster::node::observer::NodeObserver;
 use jam_proto::library::{Item, Library};
+use jam_proto::shard::Shard;
 use jam_proto::wire::v1::sources_client::SourcesClient;
 use jam_proto::wire::v1::{LibraryStatus, LibraryStatusRequest, ScanRequest};
 use jam_world::World;
@@ -56,6 +57,10 @@ impl Node {
 
     pub async fn scan(&self) -> LibraryStatus {
         scan(&self.address).await
+    }
+
+    pub fn state(&self) -> Shard {
+        self.group.read(Shard::clone)
     }
 
     pub fn library(&self) -> Library {

@@ -47,6 +47,7 @@ async fn an_untidy_folder_is_indexed_once_and_a_rescan_reads_and_proposes_nothin
     let reasons = skipped(&status);
     assert!(reasons.keys().eq(&["broken.mp3", "out", "out.wav", "pipe.wav"]), "{reasons:?}");
     assert!(reasons["out"].contains("leads out of the source"), "{reasons:?}");
+    assert!(reasons["out"].contains("`jam host --add DIR`"), "{reasons:?}");
 }
 
 #[tokio::test]

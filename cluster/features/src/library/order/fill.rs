@@ -126,6 +126,7 @@ impl Filling {
 
     async fn fill_and_copy(&mut self, leader: &Leader) -> Result<(), ApiError> {
         let (mut copying, mut stalled): (Option<Copying>, Option<ItemId>) = (None, None);
+        let mut has_passed_over = false;
         while leader.has(FillOrders::NEEDS) {
             let (state, now) = (leader.group.read(Shard::clone), leader.clock.now());
             let item = stalled.and_then(|id| state.library().item(id));
@@ -142,7 +143,14 @@ impl Filling {
             let (_, mut copy) = running.unwrap_or_else(|| self.copy(item, stalled == Some(item)));
             match timeout(POLL_INTERVAL, &mut copy).await {
                 Err(_) => copying = Some((item, copy)),
-                Ok(Ok(())) => {}
+                Ok(Ok(())) => has_passed_over = false,
+                Ok(Err(error)) if self.queueing.sources.is_passed_over(item) => {
+                    tracing::debug!(song = %item, %error, "passing over a song until its file is back");
+                    stalled = None;
+                    if std::mem::replace(&mut has_passed_over, true) {
+                        self.end_silence(leader).await?;
+                    }
+                }
                 Ok(Err(error)) if is_temporary(&error) => {
                     tracing::debug!(song = %item, %error, "could not copy a song yet");
                     stalled = Some(item);
@@ -155,6 +163,17 @@ impl Filling {
             }
         }
         Err(ApiError::Unavailable("this node no longer leads".to_owned()))
+    }
+
+    /// Starts a copied song of a shuffle in a silent room. The songs before that one may all fail in turn.
+    async fn end_silence(&mut self, leader: &Leader) -> Result<(), ApiError> {
+        let state = leader.group.read(Shard::clone);
+        let now = leader.clock.now();
+        if state.room(&self.room).is_some_and(|room| room.queue_len_at(now) == 0) {
+            self.only_copied = true;
+            self.fill(state).await?;
+        }
+        Ok(())
     }
 
     /// Brings the room up to date, and returns the song that it needs copied.

@@ -1,6 +1,7 @@
 //! Copies a song from its folder into the cluster, the way that an upload goes, and checks that it could be copied again.
 
 use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -21,22 +22,27 @@ use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
 use jam_proto::wire::peer::v1::{SourceItem, SourceItems};
 use jam_songs::blobs::{Purpose, Received, SongError};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
 use super::batch::folder_change;
 use super::folder::Folder;
+use super::monitor::INTERVAL;
+use super::obstacle::{Obstacle, may_be_arriving};
 use super::peers::answer;
 use super::prepare::{Failure, Prepared, prepare};
 use super::root::{Lane, not_responding};
 use super::{Sources, lock, stamp, walk};
 use crate::library::changes::operation;
+use crate::library::details::path_of;
 
 /// A caller waits this long. The copy goes on, and the next call joins it.
 const WAIT: Duration = Duration::from_secs(20);
 /// The largest song over a slow uplink.
 const COPY_TIMEOUT: Duration = Duration::from_secs(3600);
 const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
+/// A file that can't be read is tried for this long before orders pass over it. A room may be silent meanwhile.
+const READ_RETRY_TIME: Duration = Duration::from_secs(4);
 const RUNNING_MAX: usize = 64;
 
 /// The copies that this node is making.
@@ -104,6 +110,11 @@ impl Sources {
         for _ in 0..2 {
             let state = self.changes.current().await.map_err(unavailable)?;
             let (folder, song) = self.locate_here(&state, item)?;
+            if state.library().is_unreachable(item) {
+                let why =
+                    "can't be read now, or is being written; `jam library status` may say why";
+                return Err(unavailable(format!("the file of '{}' {why}", song.title)));
+            }
             let is_versioned = state.level() >= FeatureLevel::HOUSEHOLD;
             let known =
                 state.library().item(item).filter(|it| is_versioned && it.needs_comparison());
@@ -112,7 +123,7 @@ impl Sources {
             drop(state);
             let copied = tokio::select! {
                 biased;
-                copied = self.ingest(purpose, folder, known, song.clone()) => copied,
+                copied = self.ingest_retrying(purpose, folder, known, &song) => copied,
                 () = folder.until(|state| state.active.is_none()) => return Err(not_responding()),
             };
             match copied {
@@ -137,11 +148,68 @@ impl Sources {
                     return Ok(track);
                 }
                 Err(Failure::Changed) => folder.rescan().await,
+                Err(Failure::Unreadable(error)) => {
+                    return Err(self.unreadable(folder, item, &song, error).await);
+                }
                 Err(Failure::Temporary(reason)) => return Err(unavailable(reason)),
+                Err(Failure::CutOff(reason)) => {
+                    self.wait_if_arriving(folder, item, &song).await.map_err(unavailable)?;
+                    return Err(unplayable(&song, &reason));
+                }
                 Err(Failure::Unplayable(reason)) => return Err(unplayable(&song, &reason)),
             }
         }
         Err(unavailable("the song's file is being changed; try again in a moment"))
+    }
+
+    /// Has orders pass over a song whose file can't be read, and returns the error for its caller.
+    async fn unreadable(
+        &self,
+        folder: &Folder,
+        item: ItemId,
+        song: &ItemDetails,
+        error: io::Error,
+    ) -> ApiError {
+        // Without a mark, a file that is denied for good would hold up its list for good.
+        if !self.marks_unreachable() && error.kind() == ErrorKind::PermissionDenied {
+            return unplayable(song, &format!("its file can't be read: {error}"));
+        }
+        tracing::warn!(song = %item, %error, "could not read a song's file");
+        match self.pass_over(folder, item, path_of(song), Obstacle::Reading).await {
+            Ok(()) => unavailable(format!("the file of '{}' can't be read: {error}", song.title)),
+            Err(failure) => unavailable(failure),
+        }
+    }
+
+    /// Has orders keep a song that is cut off, if its transfer may only have stalled.
+    async fn wait_if_arriving(
+        &self,
+        folder: &Folder,
+        item: ItemId,
+        song: &ItemDetails,
+    ) -> Result<(), ApiError> {
+        let path = path_of(song).to_owned();
+        if folder.root.clone().run(Lane::Serve, move |root| may_be_arriving(root, &path)).await? {
+            self.pass_over(folder, item, path_of(song), Obstacle::CutOff).await?;
+        }
+        Ok(())
+    }
+
+    async fn ingest_retrying(
+        &self,
+        purpose: Purpose,
+        folder: &Folder,
+        known: Option<TrackId>,
+        song: &ItemDetails,
+    ) -> Result<TrackId, Failure> {
+        let began = Instant::now();
+        loop {
+            match self.ingest(purpose, folder, known, song.clone()).await {
+                Err(Failure::Unreadable(_)) if began.elapsed() < READ_RETRY_TIME => {}
+                ingested => return ingested,
+            }
+            sleep(INTERVAL).await;
+        }
     }
 
     pub(super) async fn prepare_copy(

@@ -6,14 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_files::names;
-use jam_proto::library::{Source, SourceId};
+use jam_proto::library::{ItemId, Source, SourceId};
 use jam_proto::wire::v1::{SkippedFile, SourceStatus};
 use jam_subsonic::client::{Account, Client};
 use jam_world::World;
 use tokio::sync::{Notify, watch};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::notifications::Notifications;
+use super::obstacle::Obstacle;
 use super::root::Root;
 use crate::library::details::hash;
 
@@ -58,6 +59,16 @@ pub(super) struct State {
     pub files_seen: u32,
     pub scanned_unix: i64,
     pub unindexed: Arc<BTreeMap<PathBuf, Unindexed>>,
+    /// What the last scan could not read.
+    pub obstacles: BTreeMap<PathBuf, Obstacle>,
+    /// The songs that could not be copied, with their files. A scan reads too little to tell, so it leaves them unreachable.
+    pub held: BTreeMap<ItemId, (PathBuf, Obstacle)>,
+    /// When a scan last found that files were gone.
+    pub missing_since: Option<Instant>,
+    /// The last scan met files that were being written.
+    pub has_unfinished: bool,
+    /// The schedule has requested a scan, so nobody waits for it.
+    pub is_unattended: bool,
 }
 
 /// A file or folder that gave no item.
@@ -115,7 +126,9 @@ impl Folder {
     pub async fn schedule(&self) {
         loop {
             let _ = timeout(self.settings.scan_every, self.notifications.changed()).await;
+            self.state.send_modify(|state| state.is_unattended = true);
             self.rescan().await;
+            self.state.send_modify(|state| state.is_unattended = false);
         }
     }
 

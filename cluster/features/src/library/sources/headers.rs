@@ -1,17 +1,15 @@
 //! Reads the header of a changed file, and makes its catalog entries: one, or one for each track of its cue sheet.
 
-use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use jam_files::{convert, cue, lists, names};
-use jam_media::{Header, MoreDetails, Refusal};
+use jam_media::{Header, Limits, MoreDetails, Refusal};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::DETAILS_BYTES_MAX;
-use jam_proto::limits::SONG_BYTES_MAX;
+use jam_proto::limits::{SONG_BYTES_MAX, SONG_SECS_MAX};
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_world::Cursor;
 use prost::Message;
@@ -19,10 +17,14 @@ use prost::Message;
 use super::Sources;
 use super::folder::{Folder, Unindexed};
 use super::root::{Root, unreadable};
-use super::walk::{Changed, Siblings, name};
+use super::walk::{Changed, Images, Siblings, name};
 use crate::library::details::{self, LIMITS, paths};
 
 const LEVEL_INTERVAL: Duration = Duration::from_millis(200);
+/// The limits of a song apply to the tracks of an image, not to the whole.
+pub(super) const IMAGE_LIMITS: Limits = Limits { secs_max: u64::MAX };
+const SPLIT_ADVICE: &str =
+    "add an audiobook with `jam podcast add FILE`, or split music with a cue sheet";
 
 impl Sources {
     /// From feature level 12 on, more of each header is stored. After a rolling upgrade, that level comes later than the first scan.
@@ -40,52 +42,96 @@ impl Sources {
     }
 }
 
+/// The songs of a file.
+pub(super) struct Entries {
+    pub songs: Vec<ItemDetails>,
+    /// Why some tracks of an image are not among them.
+    pub left_out: Option<String>,
+}
+
+/// Why a file gives no song.
+pub(super) enum Skip {
+    Refused(Unindexed),
+    /// `path` is that of the file or of its cue sheet.
+    Unreadable {
+        path: PathBuf,
+        reason: String,
+    },
+    /// It is being written.
+    Unfinished,
+}
+
 /// `source` is the source's name. Blocks.
-pub(super) fn read(
-    root: &Root,
-    source: &str,
-    file: &Changed,
-) -> Result<Vec<ItemDetails>, Unindexed> {
-    let settled = |reason| Unindexed { stamp: Some(file.stamp), reason };
+pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries, Skip> {
+    let settled = |reason| Skip::Refused(Unindexed { stamp: Some(file.stamp), reason });
+    let failed = |path: &Path, reason| Skip::Unreadable { path: path.to_owned(), reason };
     if names::is_cue_sheet(name(&file.path)) {
-        let sheet = read_sheet(root, &file.path);
-        return Err(settled(sheet.err().map(|error| error.to_string())));
+        return Err(match read_sheet(root, &file.path) {
+            Err(error) if may_pass(&error) => {
+                failed(&file.path, format!("it can't be read: {error}"))
+            }
+            sheet => settled(sheet.err().map(|error| error.to_string())),
+        });
     }
-    if file.bytes > SONG_BYTES_MAX {
-        return Err(settled(Some(format!("a song may have {} GiB", SONG_BYTES_MAX >> 30))));
-    }
-    let entries = entries(root, source, file).map_err(|refusal| {
-        // ffmpeg may be installed by the next scan.
-        let may_pass = matches!(refusal, Refusal::Unreadable(_))
-            || convert::Convertible::of(&refusal).is_some();
-        Unindexed {
-            stamp: (!may_pass).then_some(file.stamp),
-            reason: Some(convert::explain(&refusal)),
+    let images = file.siblings.images.get_or_init(|| images(root, &file.siblings));
+    let tracks = images.tracks.get(name(&file.path));
+    if tracks.is_none() {
+        if let Some(sheet) = images.unreadable.iter().find(|sheet| may_describe(sheet, file)) {
+            return Err(failed(sheet, "its cue sheet can't be read".to_owned()));
         }
+        if file.stat.len > SONG_BYTES_MAX {
+            let limit = SONG_BYTES_MAX >> 30;
+            return Err(settled(Some(format!("a song may have {limit} GiB; {SPLIT_ADVICE}"))));
+        }
+    }
+    let mut songs = entries(root, source, file, tracks).map_err(|refusal| match refusal {
+        Refusal::Unreadable(_) => failed(&file.path, refusal.to_string()),
+        Refusal::TooLong { .. } => settled(Some(format!("{refusal}; {SPLIT_ADVICE}"))),
+        // ffmpeg may be installed by the next scan.
+        _ if convert::Convertible::of(&refusal).is_some() => {
+            Skip::Refused(Unindexed { stamp: None, reason: Some(convert::explain(&refusal)) })
+        }
+        _ => settled(Some(refusal.to_string())),
     })?;
-    if entries.iter().any(|entry| entry.encoded_len() > DETAILS_BYTES_MAX) {
+    if songs.iter().any(|song| song.encoded_len() > DETAILS_BYTES_MAX) {
         return Err(settled(Some("its path and tags are too long; shorten them".to_owned())));
     }
-    Ok(entries)
+    let is_too_long = |song: &ItemDetails| u64::from(song.length_ms) > SONG_SECS_MAX * 1000;
+    let left_out = songs.iter().find(|song| is_too_long(song)).map(|song| {
+        let number = song.number;
+        format!("track {number} is longer than {SONG_SECS_MAX} seconds, the limit; split it in the cue sheet")
+    });
+    songs.retain(|song| !is_too_long(song));
+    if songs.is_empty() { Err(settled(left_out)) } else { Ok(Entries { songs, left_out }) }
 }
 
-/// Blocks.
+/// Without limits, since the file may be an image. Blocks.
 pub(super) fn header(root: &Root, path: &Path) -> Result<Header, Refusal> {
-    header_and_more(root, path).map(|(header, _)| header)
+    header_and_more(root, path, IMAGE_LIMITS).map(|(header, _)| header)
 }
 
-fn header_and_more(root: &Root, path: &Path) -> Result<(Header, MoreDetails), Refusal> {
+fn header_and_more(
+    root: &Root,
+    path: &Path,
+    limits: Limits,
+) -> Result<(Header, MoreDetails), Refusal> {
     let read =
-        root.guarded(path, || Ok(jam_media::read_header_and_more(root.media(path)?, LIMITS)));
+        root.guarded(path, || Ok(jam_media::read_header_and_more(root.media(path)?, limits)));
     read.map_err(unreadable)?.or_else(|refusal| {
         root.with_ffmpeg(path, refusal, |ffmpeg, path, format| {
-            ffmpeg.header_and_more(path, format, LIMITS)
+            ffmpeg.header_and_more(path, format, limits)
         })
     })
 }
 
-fn entries(root: &Root, source: &str, file: &Changed) -> Result<Vec<ItemDetails>, Refusal> {
-    let (whole, more) = header_and_more(root, &file.path)?;
+fn entries(
+    root: &Root,
+    source: &str,
+    file: &Changed,
+    tracks: Option<&Vec<cue::Track>>,
+) -> Result<Vec<ItemDetails>, Refusal> {
+    let limits = if tracks.is_some() { IMAGE_LIMITS } else { LIMITS };
+    let (whole, more) = header_and_more(root, &file.path, limits)?;
     let bytes = |path: &Path| path.as_os_str().as_encoded_bytes().to_vec();
     let entry = |header: Header, cue_start, cue_end| {
         let fingerprint = header.fingerprint;
@@ -97,7 +143,7 @@ fn entries(root: &Root, source: &str, file: &Changed) -> Result<Vec<ItemDetails>
             has_cover: tags.has_cover || cover.is_some(),
             file: Some(ItemFile {
                 path: bytes(&file.path),
-                bytes: file.bytes,
+                bytes: file.stat.len,
                 stamp: file.stamp,
                 fingerprint,
                 cover_path: cover.map(bytes).unwrap_or_default(),
@@ -109,8 +155,7 @@ fn entries(root: &Root, source: &str, file: &Changed) -> Result<Vec<ItemDetails>
         };
         details::in_source(tagged, source)
     };
-    let images = file.siblings.images.get_or_init(|| images(root, &file.siblings));
-    match images.get(name(&file.path)) {
+    match tracks {
         Some(tracks) => {
             tracks.iter().map(|it| Ok(entry(it.header(&whole)?, it.start, it.end))).collect()
         }
@@ -123,20 +168,39 @@ fn entries(root: &Root, source: &str, file: &Changed) -> Result<Vec<ItemDetails>
 }
 
 /// A sheet that fails here is reported when the scan reaches the sheet itself.
-fn images(root: &Root, siblings: &Siblings) -> BTreeMap<OsString, Vec<cue::Track>> {
-    let mut images = BTreeMap::new();
+fn images(root: &Root, siblings: &Siblings) -> Images {
+    let mut images = Images::default();
     for path in &siblings.sheets {
-        let files = read_sheet(root, path).map(|sheet| sheet.files).unwrap_or_default();
-        for file in files.into_iter().filter(cue::File::is_image) {
+        let sheet = read_sheet(root, path);
+        if sheet.as_ref().is_err_and(may_pass) {
+            images.unreadable.push(path.clone());
+        }
+        for file in sheet.unwrap_or_default().files.into_iter().filter(cue::File::is_image) {
             if let Some(image) = file.find(name(path), &siblings.names).cloned() {
-                images.entry(image).or_insert(file.tracks);
+                images.tracks.entry(image).or_insert(file.tracks);
             }
         }
     }
     images
 }
 
+/// Whether a file looks like the image of a sheet that can't be read. As one song, it would replace its tracks.
+fn may_describe(sheet: &Path, file: &Changed) -> bool {
+    let is_only_song = file.siblings.names.len() == file.siblings.sheets.len() + 1;
+    let stem = sheet.with_extension("");
+    file.items.len() > 1
+        || is_only_song
+        || stem == file.path
+        || stem == file.path.with_extension("")
+}
+
+/// `InvalidData`: it is no cue sheet.
 fn read_sheet(root: &Root, path: &Path) -> io::Result<cue::Sheet> {
     let text = root.guarded(path, || lists::read_text(Cursor::new(root.open(path)?.0)))?;
-    cue::parse(&text).map_err(|error| io::Error::other(error.to_string()))
+    cue::parse(&text).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error.to_string()))
+}
+
+/// For an error of [`read_sheet`].
+fn may_pass(error: &io::Error) -> bool {
+    error.kind() != io::ErrorKind::InvalidData
 }

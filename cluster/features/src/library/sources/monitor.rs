@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout, timeout_at};
 use super::Sources;
 use super::claim::{Claim, Role, set_source};
 use super::folder::Folder;
+use super::root::Mounts;
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 /// While a new cluster raises its feature level, the first songs should not wait for a whole interval.
@@ -27,21 +28,30 @@ impl Sources {
         let (mut claim, mut witness, mut pause) = (Claim::default(), None, RETRY_FIRST);
         // A probe that hangs is awaited again, so there is never a second one.
         let mut hanging = None;
+        let mut mounts: Option<Mounts> = None;
         loop {
             let request = folder.state.borrow().requested;
             let (root, before) = (folder.root.clone(), witness.clone());
-            let probe = self.changes.compute(move || root.probe(before));
+            let probe = self.changes.compute(move || (root.probe(before), root.mounts()));
             let mut probe = hanging.take().unwrap_or(probe.boxed());
+            let mut has_remounted = false;
             let probed = match timeout(PROBE_TIMEOUT, &mut probe).await {
-                Ok(probed) => probed.unwrap_or_else(|error| Err(error.to_string())),
+                Ok(Ok((probed, found))) => {
+                    if let Some(found) = found {
+                        has_remounted = mounts.as_ref().is_some_and(|known| *known != found);
+                        mounts = Some(found);
+                    }
+                    probed
+                }
+                Ok(Err(error)) => Err(error.to_string()),
                 Err(_) => {
                     hanging = Some(probe);
                     Err("the folder does not respond; check its disk or mount".to_owned())
                 }
             };
             let before = std::mem::replace(&mut witness, probed.clone().ok());
-            if before.is_some() && before != witness {
-                // Something may have been mounted over it, or unmounted.
+            // A mount raises no notification. Where mounts are unknown, another witness may mean one.
+            if has_remounted || before.is_some() && before != witness {
                 folder.state.send_modify(|state| state.requested += 1);
             }
             match claim.update(self, folder, probed.is_ok()).await {

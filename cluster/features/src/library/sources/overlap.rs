@@ -118,7 +118,7 @@ fn list(root: &Root) -> io::Result<(Vec<(PathBuf, u64)>, u64)> {
         walk.advance(root, 1)?;
         for file in walk.changed.drain(..) {
             listing ^= hash(&[file.path.as_os_str().as_encoded_bytes(), &file.stamp.to_le_bytes()]);
-            files.push((file.path, file.bytes));
+            files.push((file.path, file.stat.len));
         }
     }
     Ok((files, listing))

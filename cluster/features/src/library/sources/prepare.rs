@@ -5,15 +5,22 @@ use std::sync::Arc;
 
 use jam_engine::disk::temp_file::TempFile;
 use jam_files::{convert, names};
-use jam_media::{Cover, Details, Refusal};
+use jam_media::{Cover, Details, Refusal, SECTORS_PER_SEC};
 use jam_proto::ids::TrackId;
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_songs::blobs::Blobs;
 use jam_world::{Cursor, File, Open};
 
+use super::headers::IMAGE_LIMITS;
 use super::root::{Root, unreadable};
 use super::stamp;
 use crate::library::details::LIMITS;
+
+/// A seek in a lossy format is not exact, so ffmpeg seeks only where the sound up to a track may exceed its limit of 2 GiB.
+const SEEK_ABOVE_BYTES: u64 = 1 << 30;
+const SEEK_ABOVE_SECS: u32 = 2 * 3600;
+/// ffmpeg converts this much past the second in which a track ends, since it goes by timestamps.
+const MARGIN_SECS: u32 = 3;
 
 pub(super) struct Prepared {
     pub file: Arc<dyn File>,
@@ -28,18 +35,37 @@ pub(super) struct Prepared {
 pub(super) enum Failure {
     /// The file is not what the catalog says.
     Changed,
+    /// The file can't be read now.
+    Unreadable(io::Error),
+    /// The problem is not the file's.
     Temporary(String),
+    /// The file ends before its song does.
+    CutOff(String),
     Unplayable(String),
+}
+
+impl Failure {
+    /// For an error in a music folder.
+    fn of_file(error: io::Error) -> Self {
+        use io::ErrorKind::{InvalidInput, NotADirectory, NotFound};
+        match error.kind() {
+            NotFound | NotADirectory | InvalidInput => Self::Changed,
+            _ => Self::Unreadable(error),
+        }
+    }
+
+    /// For a refusal of a file in a music folder.
+    fn of_song(refusal: Refusal) -> Self {
+        match refusal {
+            Refusal::Unreadable(why) => Self::Unreadable(io::Error::other(why)),
+            refusal => refusal.into(),
+        }
+    }
 }
 
 impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Self {
-        use io::ErrorKind::{InvalidInput, NotADirectory, NotFound, PermissionDenied};
-        match error.kind() {
-            NotFound | NotADirectory | InvalidInput => Self::Changed,
-            PermissionDenied => Self::Unplayable(format!("its file can't be read: {error}")),
-            _ => Self::Temporary(format!("the song's file can't be copied: {error}")),
-        }
+        Self::Temporary(format!("the song's file can't be copied: {error}"))
     }
 }
 
@@ -47,13 +73,14 @@ impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
         match refusal {
             Refusal::Unreadable(_) => Self::Temporary(refusal.to_string()),
+            Refusal::Truncated(_) => Self::CutOff(refusal.to_string()),
             _ => Self::Unplayable(convert::explain(&refusal)),
         }
     }
 }
 
 fn open_current(root: &Root, indexed: &ItemFile) -> Result<Arc<dyn File>, Failure> {
-    match root.open(stamp::path(&indexed.path))? {
+    match root.open(stamp::path(&indexed.path)).map_err(Failure::of_file)? {
         (file, stat) if stamp::is_current(indexed, &stat) => Ok(file),
         _ => Err(Failure::Changed),
     }
@@ -68,36 +95,63 @@ pub(super) fn extract(
     let indexed = song.file.as_ref().ok_or(Failure::Changed)?;
     let path = stamp::path(&indexed.path);
     let media = |file: &Arc<dyn File>| {
-        file.len().map(|len| jam_media::source(Cursor::new(file.clone()), len))
+        let len = file.len().map_err(Failure::of_file)?;
+        Ok::<_, Failure>(jam_media::source(Cursor::new(file.clone()), len))
     };
+    let is_track = (indexed.cue_start, indexed.cue_end) != (0, 0);
+    let limits = if is_track { IMAGE_LIMITS } else { LIMITS };
+    let mut sectors = indexed.cue_start..indexed.cue_end;
     let (mut file, mut scratch) = (open_current(root, indexed)?, None);
-    if let Err(refusal) = jam_media::read_header(media(&file)?, LIMITS) {
-        let flac =
-            root.with_ffmpeg(path, refusal, |ffmpeg, path, format| ffmpeg.convert(path, format))?;
-        file = Arc::new(flac.into_file());
+    if let Err(refusal) = jam_media::read_header(media(&file)?, limits) {
+        let (from_secs, secs) = part_to_convert(indexed);
+        let flac = root.with_ffmpeg(path, refusal, |ffmpeg, path, format| {
+            ffmpeg.convert_part(path, format, from_secs, secs)
+        });
+        file = Arc::new(flac.map_err(Failure::of_song)?.into_file());
+        let skipped = from_secs * SECTORS_PER_SEC;
+        sectors = sectors.start - skipped..sectors.end.saturating_sub(skipped);
     }
-    if (indexed.cue_start, indexed.cue_end) != (0, 0) {
+    if is_track {
         let excerpt = scratch.insert(blobs.temp_file()?);
-        let mut out = BufWriter::with_capacity(256 << 10, Appender(excerpt));
-        jam_media::write_excerpt(
+        let appender = Appender { file: excerpt, failure: None };
+        let mut out = BufWriter::with_capacity(256 << 10, appender);
+        let written = jam_media::write_excerpt(
             media(&file)?,
-            indexed.cue_start,
-            indexed.cue_end,
+            sectors.start,
+            sectors.end,
             &tags(song),
             &mut out,
-        )?;
+        );
+        // The node's own disk may be full, which the refusal would blame on the file.
+        if let Some(kind) = out.get_ref().failure {
+            return Err(io::Error::from(kind).into());
+        }
+        written.map_err(Failure::of_song)?;
         out.flush()?;
-        file = root.world.disk.open(out.get_ref().0.path(), Open::Read)?;
+        file = root.world.disk.open(out.get_ref().file.path(), Open::Read)?;
     }
     Ok((file, scratch))
 }
 
+/// The second at which ffmpeg begins, and how many it converts. All of an image may be more than ffmpeg is allowed to write.
+fn part_to_convert(file: &ItemFile) -> (u32, Option<u32>) {
+    let start_secs = file.cue_start / SECTORS_PER_SEC;
+    let must_seek = file.bytes > SEEK_ABOVE_BYTES || start_secs > SEEK_ABOVE_SECS;
+    let from_secs = if must_seek { start_secs } else { 0 };
+    let end_secs = (file.cue_end != 0).then_some(file.cue_end / SECTORS_PER_SEC + MARGIN_SECS);
+    (from_secs, end_secs.map(|end_secs| end_secs.saturating_sub(from_secs)))
+}
+
 pub(super) fn prepare(root: &Root, blobs: &Blobs, song: &ItemDetails) -> Result<Prepared, Failure> {
     let indexed = song.file.as_ref().ok_or(Failure::Changed)?;
-    let (file, scratch) = extract(root, blobs, song)?;
     let mut hasher = blake3::Hasher::new();
-    hasher.update_reader(Cursor::new(file.clone()))?;
+    let hashed = extract(root, blobs, song).and_then(|(file, scratch)| {
+        hasher.update_reader(Cursor::new(file.clone())).map_err(Failure::of_file)?;
+        Ok((file, scratch))
+    });
+    // A file that was replaced meanwhile may have looked damaged.
     open_current(root, indexed)?;
+    let (file, scratch) = hashed?;
     let needs_cover = song.has_cover && (scratch.is_some() || !indexed.cover_path.is_empty());
     // A bad picture must not cost the song.
     let cover = needs_cover.then(|| read_cover(root, indexed).ok().flatten()).flatten();
@@ -132,11 +186,16 @@ fn tags(song: &ItemDetails) -> Details {
     Details { title, artist, album, album_artist, disc, number, ..Details::default() }
 }
 
-struct Appender<'a>(&'a mut TempFile);
+struct Appender<'a> {
+    file: &'a mut TempFile,
+    failure: Option<io::ErrorKind>,
+}
 
 impl Write for Appender<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.write(bytes).map(|()| bytes.len())
+        let written = self.file.write(bytes);
+        self.failure = self.failure.or(written.as_ref().err().map(io::Error::kind));
+        written.map(|()| bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {

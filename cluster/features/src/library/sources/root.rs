@@ -11,7 +11,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_files::convert::{Convertible, Ffmpeg};
 use jam_files::names;
 use jam_media::Refusal;
-use jam_world::{Cursor, File, FileKind, Stat, World};
+use jam_world::{Cursor, File, FileKind, Stat, World, system};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -29,6 +29,13 @@ pub(super) enum Lane {
     /// The long part of a scan, which runs at a low priority.
     BulkScan,
     Serve,
+}
+
+/// What a folder's path leads to.
+#[derive(PartialEq)]
+pub(super) struct Mounts {
+    folder: PathBuf,
+    table: Vec<u8>,
 }
 
 /// The top of a music folder. Methods that are not `async` block, and run inside [`Root::run`].
@@ -97,6 +104,13 @@ impl Root {
         contents.next().map(|(name, _)| name).ok_or_else(empty)
     }
 
+    /// Changes when something is mounted or unmounted in or above the folder, or a link to it is changed. `None`: that is unknown.
+    pub fn mounts(&self) -> Option<Mounts> {
+        let disk = &self.world.disk;
+        let folder = disk.is_native().then(|| disk.resolve(&self.path).ok()).flatten()?;
+        Some(Mounts { table: system::mounts_around(&folder).ok()?, folder })
+    }
+
     /// Reads something for a scan, unless an earlier scan still hangs on it.
     pub fn guarded<T>(&self, path: &Path, read: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
         let since =
@@ -146,11 +160,16 @@ impl Root {
         // ffmpeg opens the path itself and follows links, so the path is validated before and after.
         let stat = || self.open(path).map(|(_, stat)| stat).map_err(unreadable);
         let before = stat()?;
-        let done = work(&ffmpeg, &self.path.join(path), format)?;
+        let done = work(&ffmpeg, &self.path.join(path), format);
+        if let Err(Refusal::Damaged(_)) = done {
+            // ffmpeg reports a disk that fails and a damaged file alike.
+            let (file, _) = self.open(path).map_err(unreadable)?;
+            io::copy(&mut Cursor::new(file), &mut io::sink()).map_err(unreadable)?;
+        }
         if stat()? != before {
             return Err(Refusal::Unreadable("it changed while it was converted".to_owned()));
         }
-        Ok(done)
+        done
     }
 }
 

@@ -3,6 +3,8 @@
 //! A scan keeps nothing that the next one needs: each starts from the replicated state, so one that is interrupted loses no item and
 //! adds none twice. It never deletes an item.
 
+mod absent;
+
 use std::collections::BTreeSet;
 use std::io;
 use std::mem::take;
@@ -15,16 +17,17 @@ use jam_engine::error::api_error::ApiError;
 use jam_proto::library::{ITEMS_MAX, Item, ItemId, Library, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::Sources;
 use super::arrivals::{Arrivals, Subfolders};
 use super::batch::Batch;
 use super::folder::{Folder, Unindexed};
-use super::headers;
+use super::headers::{self, Entries, Skip};
 use super::identity::{self, Candidates, Keys};
 use super::root::{Lane, Root, not_responding};
 use super::walk::{Changed, Walk};
+use super::writing::{QUIET_LONG, QUIET_SHORT, Writers};
 use crate::library::changes::Changes;
 use crate::library::details::albums;
 
@@ -34,12 +37,14 @@ const ENTRIES_PER_STEP_MAX: usize = 4096;
 const FILES_PER_STEP_MAX: usize = 128;
 const READERS: usize = 4;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// After a scan that met files which were being written. No notification may tell when they are complete.
+const FOLLOW_UP_AFTER: Duration = Duration::from_secs(10);
 
 /// Scans a folder whenever that is requested while this node reads its source.
 pub(super) async fn run(sources: &Sources, folder: &Folder) {
     let mut merged_at = None;
     loop {
-        folder.until(|state| state.active.is_some() && state.answered < state.requested).await;
+        until_due(folder).await;
         let (active, request) = {
             let state = folder.state.borrow();
             (state.active, state.requested)
@@ -63,6 +68,15 @@ pub(super) async fn run(sources: &Sources, folder: &Folder) {
             }
         }
     }
+}
+
+async fn until_due(folder: &Folder) {
+    let requested = || folder.until(|it| it.active.is_some() && it.answered < it.requested);
+    let has_unfinished = folder.state.borrow().has_unfinished;
+    if has_unfinished && timeout(FOLLOW_UP_AFTER, requested()).await.is_err() {
+        folder.request_scan();
+    }
+    requested().await;
 }
 
 /// Returns when one more path hangs. The next attempt skips it.
@@ -95,6 +109,7 @@ async fn scan(
     }
     scan.match_deferred().await?;
     scan.mark_missing().await?;
+    sources.unmark_others(folder, source, &scan.walk.unreachable).await?;
     if scan.has_arrivals {
         // Another folder may have a duplicate, and have matched it to the same item.
         let others = sources
@@ -137,6 +152,9 @@ struct Scan<'a> {
     /// How many more items the library may get.
     space: usize,
     is_full: bool,
+    /// How long a file must have been unchanged.
+    quiet: Duration,
+    has_unfinished: bool,
 }
 
 impl<'a> Scan<'a> {
@@ -150,6 +168,10 @@ impl<'a> Scan<'a> {
         let library = changes.current().await?.library().clone();
         let (known, notifications) = (library.clone(), folder.notifications.clone());
         let unindexed = folder.state.borrow().unindexed.clone();
+        let is_patient = {
+            let state = folder.state.borrow();
+            state.is_unattended || state.has_unfinished
+        };
         let level = changes.group.read(Shard::level);
         let walk = folder.root.clone().run(Lane::Scan, move |root| {
             let walk = Walk::new(root).map(|walk| walk.at_level(level));
@@ -167,6 +189,8 @@ impl<'a> Scan<'a> {
             entries_per_step: STEP_MIN,
             files_read: 0,
             is_full: false,
+            quiet: if is_patient { QUIET_LONG } else { QUIET_SHORT },
+            has_unfinished: false,
             changes,
             folder,
             source,
@@ -207,6 +231,8 @@ impl<'a> Scan<'a> {
     }
 
     async fn read_changed(&mut self) -> Result<(), ApiError> {
+        let stats = self.walk.changed.iter().map(|file| file.stat).collect();
+        let writers = Arc::new(Writers::after_quiet(&self.folder.root, stats, self.quiet).await?);
         let mut files = take(&mut self.walk.changed).into_iter();
         let mut readers = FuturesOrdered::new();
         loop {
@@ -219,28 +245,30 @@ impl<'a> Scan<'a> {
                     self.library.source(self.source).map(|it| it.name.clone()).unwrap_or_default();
                 self.files_read += step.len();
                 let lane = if count < FILES_PER_STEP_MAX { Lane::Scan } else { Lane::BulkScan };
+                let writers = writers.clone();
                 readers.push_back(self.folder.root.clone().run(lane, move |root| {
-                    step.into_iter()
-                        .map(|file| (headers::read(root, &name, &file), file))
-                        .collect::<Vec<_>>()
+                    let read = |file: &Changed| match writers.has(root, &file.path, &file.stat) {
+                        true => Err(Skip::Unfinished),
+                        false => headers::read(root, &name, file),
+                    };
+                    step.into_iter().map(|file| (read(&file), file)).collect::<Vec<_>>()
                 }));
             }
             let Some(step) = readers.next().await else { return Ok(()) };
             for (read, file) in step? {
                 match read {
-                    Ok(songs) => self.identify(songs).await?,
-                    Err(unindexed) => self.skip(file, unindexed),
+                    Ok(Entries { songs, left_out }) => {
+                        if left_out.is_some() {
+                            let note = Unindexed { stamp: Some(file.stamp), reason: left_out };
+                            self.walk.unindexed.insert(file.path, note);
+                        }
+                        self.identify(songs).await?;
+                    }
+                    Err(why) => self.skip(file, why),
                 }
             }
             self.batch.commit_if_due().await?;
         }
-    }
-
-    fn skip(&mut self, file: Changed, unindexed: Unindexed) {
-        if unindexed.stamp.is_none() {
-            file.items.iter().for_each(|id| self.candidates.remove(*id));
-        }
-        self.walk.unindexed.insert(file.path, unindexed);
     }
 
     fn has_candidates(&self) -> bool {
@@ -321,20 +349,6 @@ impl<'a> Scan<'a> {
         self.batch.index(songs).await
     }
 
-    async fn mark_missing(&mut self) -> Result<(), ApiError> {
-        let was_present = |id: &ItemId| self.library.item(*id).is_some_and(|item| !item.is_missing);
-        let gone: Vec<_> = self.candidates.remaining().filter(was_present).collect();
-        if !gone.is_empty() {
-            // The disk may have been unmounted during the scan.
-            let probe = self.folder.root.clone().run(Lane::Scan, |root| root.probe(None));
-            probe.await?.map_err(ApiError::Unavailable)?;
-        }
-        for id in gone {
-            self.batch.mark_missing(id).await?;
-        }
-        self.batch.commit().await
-    }
-
     fn publish(self, took: Duration) {
         let (source, limit) = (&self.folder.settings.name, self.folder.settings.items_max);
         let mut problem = String::new();
@@ -350,6 +364,8 @@ impl<'a> Scan<'a> {
             state.scan_problem = problem;
             state.scanned_unix = self.changes.world.clock.unix_secs();
             state.unindexed = Arc::new(self.walk.unindexed);
+            state.obstacles = self.walk.obstacles;
+            state.has_unfinished = self.has_unfinished;
         });
     }
 }

@@ -2,7 +2,7 @@
 
 mod pictures;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,6 +16,7 @@ use jam_world::{FileKind, Stat};
 use self::pictures::{File, Pictures};
 use super::folder::Unindexed;
 use super::notifications::Notifications;
+use super::obstacle::Obstacle;
 use super::root::Root;
 use super::stamp;
 
@@ -25,7 +26,7 @@ const DEPTH_MAX: usize = 32;
 /// A file that is new or has changed.
 pub(super) struct Changed {
     pub path: PathBuf,
-    pub bytes: u64,
+    pub stat: Stat,
     pub stamp: u64,
     /// The items that the catalog has at its path.
     pub items: Vec<ItemId>,
@@ -39,8 +40,16 @@ pub(super) struct Siblings {
     pub cover_above: Option<PathBuf>,
     pub sheets: Vec<PathBuf>,
     pub names: Vec<OsString>,
-    /// The files that those cue sheets split into tracks, by name.
-    pub images: OnceLock<BTreeMap<OsString, Vec<cue::Track>>>,
+    pub images: OnceLock<Images>,
+}
+
+/// What the cue sheets of one folder say.
+#[derive(Default)]
+pub(super) struct Images {
+    /// The files that they split into tracks, by name.
+    pub tracks: BTreeMap<OsString, Vec<cue::Track>>,
+    /// The sheets that can't be read now.
+    pub unreadable: Vec<PathBuf>,
 }
 
 #[derive(Default)]
@@ -62,6 +71,9 @@ pub(super) struct Walk {
     data: Option<PathBuf>,
     pub changed: Vec<Changed>,
     pub unindexed: BTreeMap<PathBuf, Unindexed>,
+    pub obstacles: BTreeMap<PathBuf, Obstacle>,
+    /// The items at and below those paths.
+    pub unreachable: BTreeSet<ItemId>,
     pub files: u32,
     /// Part of every stamp, so that another value has all files read again.
     salt: u32,
@@ -121,7 +133,7 @@ impl Walk {
             match listed {
                 Ok(listed) => self.visit(root, folder, listed),
                 Err(error) if is_root => return Err(error),
-                Err(error) => self.failed(folder.path, &error),
+                Err(error) => self.failed(folder.path, &error, Obstacle::Listing),
             }
         }
         Ok(())
@@ -147,10 +159,13 @@ impl Walk {
                 Ok((FileKind::Folder, _)) => folders.push(path),
                 Ok((FileKind::Link, _)) => match root.guarded(&path, || self.follow(root, &path)) {
                     Ok(target) => files.extend(target.map(|stat| (path, stat))),
+                    Err(error) if self.is_outage(&path, &error) => {
+                        self.failed(path, &error, Obstacle::Reading);
+                    }
                     Err(error) => self.skip(path, format!("this link is not followed: {error}")),
                 },
                 Ok(_) => self.skip(path, "it is not a regular file".to_owned()),
-                Err(error) => self.failed(path, &error),
+                Err(error) => self.failed(path, &error, Obstacle::Listing),
             }
         }
         let pictures = Pictures::find(root, &folder.path, &files, &folders);
@@ -173,14 +188,21 @@ impl Walk {
         let within =
             within.filter(|it| !self.data.as_ref().is_some_and(|data| it.starts_with(data)));
         let target = within.ok_or_else(|| {
-            io::Error::other(
-                "it leads out of the source; give its target a --music flag of its own",
+            io::Error::new(
+                io::ErrorKind::InvalidInput,
+                "it leads out of the source; name its target as another music folder, with `jam host --add DIR` or `jamd --music DIR`",
             )
         })?;
         if !names::is_companion(name(link)) && !target.iter().any(names::is_litter) {
             return Ok(None);
         }
         root.open(link).map(|(_, stat)| Some(stat))
+    }
+
+    /// Whether a link that has led to a song may do so again.
+    fn is_outage(&self, link: &Path, error: &io::Error) -> bool {
+        !matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidInput)
+            && self.unseen.contains_key(link.as_os_str().as_encoded_bytes())
     }
 
     fn compare(&mut self, mut files: Vec<File>, pictures: &Pictures, above: Option<File>) {
@@ -203,19 +225,20 @@ impl Walk {
             let stamp = stamp::of(&stat, own.into_iter().fold(companions, mix));
             let known = self.unseen.remove(path.as_os_str().as_encoded_bytes()).unwrap_or_default();
             let verdict = self.unindexed_before.get(&path).filter(|it| it.stamp == Some(stamp));
-            if let Some(verdict) = verdict.filter(|_| known.is_empty()) {
+            let has_changed = known.iter().any(|(_, indexed)| *indexed != stamp);
+            if let Some(verdict) = verdict.filter(|_| !has_changed) {
                 self.unindexed.insert(path, verdict.clone());
-            } else if known.is_empty() || known.iter().any(|(_, indexed)| *indexed != stamp) {
+            } else if known.is_empty() || has_changed {
                 let (items, siblings) =
                     (known.iter().map(|(id, _)| *id).collect(), siblings.clone());
                 let cover = own.or(pictures.cover.as_ref()).map(|(path, _)| path.clone());
-                self.changed.push(Changed { cover, path, bytes: stat.len, stamp, items, siblings });
+                self.changed.push(Changed { cover, path, stat, stamp, items, siblings });
             }
         }
     }
 
-    /// What can't be read is not known to be gone, so the items at and below it stay as they are.
-    fn failed(&mut self, path: PathBuf, error: &io::Error) {
+    /// What can't be read is not known to be gone, so the items at and below it stay, and wait for it.
+    fn failed(&mut self, path: PathBuf, error: &io::Error, obstacle: Obstacle) {
         if error.kind() == io::ErrorKind::NotFound {
             return;
         }
@@ -223,8 +246,10 @@ impl Walk {
         // '0' follows '/'.
         let below = self.unseen.range([bytes, b"/"].concat()..[bytes, b"0"].concat());
         for key in below.map(|(key, _)| key.clone()).chain([bytes.to_vec()]).collect::<Vec<_>>() {
-            self.unseen.remove(&key);
+            let items = self.unseen.remove(&key).unwrap_or_default();
+            self.unreachable.extend(items.into_iter().map(|(id, _)| id));
         }
+        self.obstacles.insert(path.clone(), obstacle);
         self.skip(path, format!("it can't be read: {error}"));
     }
 

@@ -242,7 +242,10 @@ fn explain(failure: Failure) -> ApiError {
     match failure {
         Failure::Changed => changing(),
         Failure::Temporary(reason) => ApiError::Unavailable(reason),
-        Failure::Unplayable(reason) => {
+        Failure::Unreadable(error) => {
+            ApiError::Unavailable(format!("the song's file can't be read: {error}"))
+        }
+        Failure::CutOff(reason) | Failure::Unplayable(reason) => {
             let message = format!("this song can't be played: {reason}");
             Rejection::other(ErrorCode::UnsupportedSong, message).into()
         }

@@ -1,0 +1,53 @@
+//! What becomes of the files that a scan can't use, and of the items whose files it has not found.
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::library::ItemId;
+use tokio::time::Instant;
+
+use super::Scan;
+use crate::library::sources::folder::Unindexed;
+use crate::library::sources::headers::Skip;
+use crate::library::sources::obstacle::Obstacle;
+use crate::library::sources::root::Lane;
+use crate::library::sources::walk::Changed;
+
+impl Scan<'_> {
+    pub(super) fn skip(&mut self, file: Changed, why: Skip) {
+        let unindexed = match why {
+            Skip::Refused(unindexed) => unindexed,
+            Skip::Unreadable { path, reason } => {
+                self.walk.obstacles.insert(path, Obstacle::Reading);
+                self.walk.unreachable.extend(&file.items);
+                Unindexed { stamp: None, reason: Some(reason) }
+            }
+            Skip::Unfinished => {
+                self.has_unfinished = true;
+                self.walk.unreachable.extend(&file.items);
+                let reason = "it is still being written, and is read when it is complete";
+                Unindexed { stamp: None, reason: Some(reason.to_owned()) }
+            }
+        };
+        if unindexed.stamp.is_none() {
+            file.items.iter().for_each(|id| self.candidates.remove(*id));
+        }
+        self.walk.unindexed.insert(file.path, unindexed);
+    }
+
+    pub(super) async fn mark_missing(&mut self) -> Result<(), ApiError> {
+        let was_present = |id: &ItemId| self.library.item(*id).is_some_and(|item| !item.is_missing);
+        let gone: Vec<_> = self.candidates.remaining().filter(was_present).collect();
+        if !gone.is_empty() {
+            // The disk may have been unmounted during the scan.
+            let probe = self.folder.root.clone().run(Lane::Scan, |root| root.probe(None));
+            probe.await?.map_err(ApiError::Unavailable)?;
+            self.folder.state.send_modify(|state| state.missing_since = Some(Instant::now()));
+        }
+        // The marks come first, since an order drops a missing song that has none.
+        let expected = self.walk.unreachable.iter().chain(&gone).copied().collect();
+        self.sources.set_unreachable(self.source, expected, true).await?;
+        for id in gone {
+            self.batch.mark_missing(id).await?;
+        }
+        self.batch.commit().await
+    }
+}
