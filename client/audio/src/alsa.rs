@@ -63,13 +63,13 @@ fn without_stderr<T>(work: impl FnOnce() -> T) -> T {
     done
 }
 
-/// The definition of an output in ALSA's configuration, by key. Empty if there is none.
-pub(super) fn settings_of(pcm: &str) -> BTreeMap<String, String> {
+/// The definitions of all outputs in ALSA's configuration, under keys such as `default.slave.pcm`.
+pub(super) fn definitions() -> BTreeMap<String, String> {
     let dump = || {
         let mut text = Output::buffer_open()?;
         alsa::config::update_ref()?.save(&mut text).map(|()| text.to_string())
     };
-    dump().map(|text| settings_under(&text, &format!("pcm.{pcm}."))).unwrap_or_default()
+    dump().map(|text| settings_under(&text, "pcm.")).unwrap_or_default()
 }
 
 /// ALSA prints one key on each line, nested by braces or joined by dots.

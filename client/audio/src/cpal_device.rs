@@ -1,4 +1,4 @@
-//! Real devices, through cpal.
+//! Real devices, which cpal finds. It also plays to them, unless they belong to a sound server.
 
 use std::sync::Arc;
 
@@ -8,10 +8,12 @@ use cpal::{SupportedBufferSize, SupportedStreamConfigRange};
 use jam_world::Clock;
 
 use super::cpal_stream::CpalStream;
+use super::pulse::{Plugin, Wanted};
 use super::ring::{CHANNELS, RingWriter};
+use super::server::ServerStream;
 use super::{AudioError, alsa, priority, pulse};
 
-/// A running cpal stream. Stops when dropped.
+/// A running stream. Stops when dropped.
 pub struct CpalDevice {
     /// The display name.
     pub name: String,
@@ -19,7 +21,14 @@ pub struct CpalDevice {
     pub id: String,
     /// The sample rate.
     pub rate: u32,
-    stream: CpalStream,
+    /// How many stamps are wrong after a start or an underrun.
+    pub settle: u32,
+    stream: Stream,
+}
+
+enum Stream {
+    Cpal(CpalStream),
+    Server(ServerStream),
 }
 
 /// An output that `--output` can name.
@@ -40,6 +49,10 @@ const BUFFER_FRAMES: u32 = 1024;
 const LONG_BUFFER_FRAMES: u32 = 2 * BUFFER_FRAMES;
 const BUFFER_RATE: u32 = 48_000;
 const RATES: [u32; 2] = [48_000, 44_100];
+/// The first few stamps of a card after a start or an underrun are wrong by milliseconds.
+const CARD_SETTLES: u32 = 4;
+/// Whether cpal's streams go to a mixer in another process, as they do with WASAPI.
+pub(super) const IS_MIXED: bool = cfg!(windows);
 
 /// Lists the audible outputs of a host. `None` selects the default host.
 pub fn list_outputs(host: Option<&str>) -> Result<Vec<OutputInfo>, AudioError> {
@@ -63,13 +76,7 @@ fn is_silent(id: &cpal::DeviceId) -> bool {
     is_alsa(id.host()) && alsa::is_silent(id.id())
 }
 
-/// Whether it is a sound server's sink, reached without ALSA.
-pub(super) fn is_server(device: &cpal::Device) -> bool {
-    // WASAPI is one too: it mixes in a service.
-    cfg!(windows) || device.id().is_ok_and(|id| pulse::is_host(id.host()))
-}
-
-fn is_alsa(host: cpal::HostId) -> bool {
+pub(super) fn is_alsa(host: cpal::HostId) -> bool {
     host.name().eq_ignore_ascii_case("alsa")
 }
 
@@ -98,29 +105,65 @@ impl CpalDevice {
             .description()
             .map_or_else(|_| "sound card".to_owned(), |about| about.name().to_owned());
         let id = device.id().map_or_else(|_| String::new(), |id| id.to_string());
-        let sink = if host.is_none() { pulse::sink_behind(&device)? } else { None };
-        let device = sink.unwrap_or(device);
-        let failed = |source| AudioError::Open { device: name.clone(), source };
-        let offered: Vec<_> = device.supported_output_configs().map_err(failed)?.collect();
-        let start = |buffer_frames| {
-            let (config, format) = choose(offered.iter().copied(), &name, buffer_frames)?;
-            CpalStream::start(machine.clone(), &device, config, format, gain).map_err(failed)
+        let output = Wanted {
+            device: &device,
+            name: &name,
+            is_named: wanted.is_some(),
+            is_host_named: host.is_some(),
         };
-        let is_server = is_server(&device) || pulse::is_plugin(&device);
-        let (mut stream, mut writer) =
-            start(if is_server { LONG_BUFFER_FRAMES } else { BUFFER_FRAMES })?;
-        if !is_server && stream.has_long_steps(&writer) {
-            // A card can't be opened twice.
-            drop(stream);
-            (stream, writer) = start(LONG_BUFFER_FRAMES).or_else(|_| start(BUFFER_FRAMES))?;
+        if let Some((stream, writer)) = ServerStream::start(machine.clone(), &output, gain)? {
+            let rate = stream.rate();
+            // It stamps nothing until its measurements have settled.
+            return Ok((
+                Self { name, id, rate, settle: 0, stream: Stream::Server(stream) },
+                writer,
+            ));
         }
-        Ok((Self { name, id, rate: stream.rate(), stream }, writer))
+        let (stream, writer) = start_cpal(machine, &device, &name, gain)?;
+        let rate = stream.rate();
+        Ok((Self { name, id, rate, settle: CARD_SETTLES, stream: Stream::Cpal(stream) }, writer))
     }
 
     /// Why the stream is gone.
     pub fn lost(&self) -> Option<&'static str> {
-        self.stream.lost()
+        match &self.stream {
+            Stream::Cpal(stream) => stream.lost(),
+            Stream::Server(stream) => stream.lost(),
+        }
     }
+}
+
+fn start_cpal(
+    machine: Arc<dyn Clock>,
+    device: &cpal::Device,
+    name: &str,
+    gain: f32,
+) -> Result<(CpalStream, RingWriter), AudioError> {
+    let failed = |source| AudioError::Open { device: name.to_owned(), source };
+    let offered: Vec<_> = device.supported_output_configs().map_err(failed)?.collect();
+    let rates = preferred_rates(device);
+    let start = |buffer_frames| {
+        let (config, format) = choose(offered.iter().copied(), &rates, name, buffer_frames)?;
+        CpalStream::start(machine.clone(), device, config, format, gain).map_err(failed)
+    };
+    if IS_MIXED || Plugin::of(device).is_some() {
+        return start(LONG_BUFFER_FRAMES);
+    }
+    let (stream, writer) = start(BUFFER_FRAMES)?;
+    if !stream.has_long_steps(&writer) {
+        return Ok((stream, writer));
+    }
+    // A card can't be opened twice.
+    drop(stream);
+    start(LONG_BUFFER_FRAMES).or_else(|_| start(BUFFER_FRAMES))
+}
+
+/// The sample rates to ask for, best first. On macOS, cpal switches the device to the stream's rate for all programs and
+/// leaves it there, so the rate that it has comes first.
+fn preferred_rates(device: &cpal::Device) -> Vec<u32> {
+    let current =
+        if cfg!(target_os = "macos") { device.default_output_config().ok() } else { None };
+    current.map(|config| config.sample_rate()).into_iter().chain(RATES).collect()
 }
 
 /// The host with this name, or else the one in the id of `output`, or else the system's.
@@ -177,22 +220,23 @@ const FORMATS: [SampleFormat; 4] =
 /// The highest sample that fits into `I24`. Above it the conversion from floats wraps around, whereas the other formats saturate.
 pub(super) const I24_MAX: f32 = 1.0 - 1.0 / (1 << 23) as f32;
 
-/// Chooses the best configuration that the device offers. It prefers a rate in `RATES`, then stereo, then floats over integers.
+/// Chooses the best configuration that the device offers. It prefers `rates` in their order, then stereo, then floats.
 fn choose(
     offered: impl Iterator<Item = SupportedStreamConfigRange>,
+    rates: &[u32],
     name: &str,
     buffer_frames: u32,
 ) -> Result<(StreamConfig, SampleFormat), AudioError> {
     let rated = |range: SupportedStreamConfigRange| {
         let least = range.min_sample_rate();
         let most = range.max_sample_rate();
-        let usual = RATES.iter().position(|rate| (least..=most).contains(rate));
-        let rate = usual.map_or_else(|| RATES[0].clamp(least, most), |index| RATES[index]);
+        let usual = rates.iter().position(|rate| (least..=most).contains(rate));
+        let rate = usual.map_or_else(|| RATES[0].clamp(least, most), |index| rates[index]);
         let format = FORMATS.iter().position(|format| *format == range.sample_format())?;
         let channels = range.channels();
         let odd_channels =
             if channels == CHANNELS as u16 { 0 } else { 1 + channels.abs_diff(CHANNELS as u16) };
-        Some(((usual.unwrap_or(RATES.len()), odd_channels, format), rate, range))
+        Some(((usual.unwrap_or(rates.len()), odd_channels, format), rate, range))
     };
     let best = offered.filter_map(rated).min_by_key(|(rank, ..)| *rank);
     let (_, sample_rate, range) = best.ok_or_else(|| AudioError::NoFormat(name.to_owned()))?;
@@ -274,9 +318,24 @@ mod tests {
             let sizes = SupportedBufferSize::Range { min: 64, max: 1 << 16 };
             let offered = SupportedStreamConfigRange::new(2, rate, rate, sizes, SampleFormat::I24);
             let (config, format) =
-                choose([offered].into_iter(), "card", BUFFER_FRAMES).expect("it fits");
+                choose([offered].into_iter(), &RATES, "card", BUFFER_FRAMES).expect("it fits");
             assert_eq!((config.sample_rate, format), (rate, SampleFormat::I24));
             assert_eq!(config.buffer_size, BufferSize::Fixed(frames));
+        }
+    }
+
+    #[test]
+    fn a_device_keeps_the_rate_that_comes_first() {
+        // Core Audio lists each rate by itself.
+        let offered = [44_100, 48_000, 96_000].map(|rate| {
+            let sizes = SupportedBufferSize::Range { min: 15, max: 4096 };
+            SupportedStreamConfigRange::new(2, rate, rate, sizes, SampleFormat::F32)
+        });
+        for current in [44_100, 96_000] {
+            let rates = [current, RATES[0], RATES[1]];
+            let (config, _) =
+                choose(offered.into_iter(), &rates, "DAC", BUFFER_FRAMES).expect("it fits");
+            assert_eq!(config.sample_rate, current);
         }
     }
 
@@ -294,9 +353,9 @@ mod tests {
             range(2, 8_000, 192_000, SampleFormat::U8),
         ];
         let (config, format) =
-            choose(offered.into_iter(), "card", BUFFER_FRAMES).expect("something fits");
+            choose(offered.into_iter(), &RATES, "card", BUFFER_FRAMES).expect("something fits");
         assert_eq!((config.channels, config.sample_rate, format), (2, 48_000, SampleFormat::F32));
         assert_eq!(config.buffer_size, BufferSize::Fixed(512));
-        assert!(choose(std::iter::empty(), "card", BUFFER_FRAMES).is_err());
+        assert!(choose(std::iter::empty(), &RATES, "card", BUFFER_FRAMES).is_err());
     }
 }

@@ -9,9 +9,9 @@ use cpal::traits::{DeviceTrait, StreamTrait};
 use cpal::{ErrorKind, FromSample, I24, SampleFormat, SizedSample, StreamConfig};
 use jam_world::Clock;
 
-use super::cpal_device::{I24_MAX, is_server, spread};
+use super::cpal_device::{I24_MAX, IS_MIXED, is_alsa, spread};
 use super::playback_time::{Callback, PlaybackTime};
-use super::pulse::{self, OutlierFilter, SlewLimiter};
+use super::pulse::{OutlierFilter, Plugin, SlewLimiter};
 use super::ring::{BLOCK_FRAMES, CHANNELS, RingReader, RingWriter, ring};
 use super::{priority, stream_clock};
 
@@ -34,7 +34,6 @@ const INVALIDATED: u8 = 2;
 pub(super) struct CpalStream {
     /// This is `None` only during `drop`.
     stream: Option<cpal::Stream>,
-    is_server: bool,
     rate: u32,
     lost: Arc<AtomicU8>,
 }
@@ -60,15 +59,7 @@ impl CpalStream {
             _ => build::<i16>(machine, device, config, reader, &lost, f32::INFINITY),
         }?;
         stream.play()?;
-        Ok((
-            Self {
-                stream: Some(stream),
-                is_server: is_server(device),
-                rate: config.sample_rate,
-                lost,
-            },
-            writer,
-        ))
+        Ok((Self { stream: Some(stream), rate: config.sample_rate, lost }, writer))
     }
 
     pub fn rate(&self) -> u32 {
@@ -102,8 +93,8 @@ impl CpalStream {
 
 impl Drop for CpalStream {
     fn drop(&mut self) {
-        // cpal waits for the server to confirm the end, which never happens if the server hangs or has killed the stream.
-        if let Some(stream) = self.stream.take_if(|_| self.is_server)
+        // cpal waits for the stream's thread, which never ends if the system's mixer hangs.
+        if let Some(stream) = self.stream.take_if(|_| IS_MIXED)
             && let Err(error) = std::thread::Builder::new().spawn(move || drop(stream))
         {
             tracing::debug!(%error, "no thread to close the stream on");
@@ -124,13 +115,13 @@ fn build<T: SizedSample + FromSample<f32>>(
     let lost = Arc::clone(lost);
     let mut stereo = [0.0; BLOCK_FRAMES * CHANNELS];
     let mut time = PlaybackTime::new();
-    let mut outliers = is_server(device).then(OutlierFilter::default);
-    let mut limiter = pulse::is_plugin(device).then(SlewLimiter::default);
+    let mut outliers = IS_MIXED.then(OutlierFilter::default);
+    let mut limiter = Plugin::of(device).map(|_| SlewLimiter::default());
     let ran_out = Arc::<AtomicBool>::default();
     let has_run_out = ran_out.clone();
     let mut raised = false;
     // Other hosts take the timeout as their limit for opening the device, which may need seconds.
-    let timeout = (!is_server(device)).then_some(POLL_TIMEOUT);
+    let timeout = device.id().is_ok_and(|id| is_alsa(id.host())).then_some(POLL_TIMEOUT);
     device.build_output_stream::<T, _, _>(
         config,
         move |out, info| {

@@ -30,28 +30,27 @@ enum DeviceKind {
     },
 }
 
-/// The first few stamps of a card after a start or an underrun are wrong by milliseconds.
-const CARD_SETTLES: u32 = 4;
-
 impl Device {
-    /// Opens and starts the device that `config` names, at volume `gain`.
+    /// Opens and starts the device that `config` names, at volume `gain`. From then on `config` has its id, because a part of
+    /// its name could match other speakers while it is away.
     pub fn open(
         world: &World,
         config: &mut PlayerConfig,
         gain: f32,
     ) -> Result<(Self, RingWriter), AudioError> {
         match &config.output {
-            OutputSpec::Device(name) => {
-                let name = name.as_deref();
+            OutputSpec::Device(wanted) => {
+                let wanted = wanted.as_deref();
                 let host = config.host.as_deref();
-                let (device, writer) = CpalDevice::open(world.clock.clone(), name, host, gain)?;
+                let (device, writer) = CpalDevice::open(world.clock.clone(), wanted, host, gain)?;
                 let name = device.name.clone();
                 let id = device.id.clone();
+                if wanted.is_some() && !id.is_empty() {
+                    config.output = OutputSpec::Device(Some(id.clone()));
+                }
                 let rate = device.rate;
-                Ok((
-                    Self { name, id, rate, settle: CARD_SETTLES, kind: DeviceKind::Cpal(device) },
-                    writer,
-                ))
+                let settle = device.settle;
+                Ok((Self { name, id, rate, settle, kind: DeviceKind::Cpal(device) }, writer))
             }
             OutputSpec::Virtual(spec) => {
                 let spec = spec.clone();
@@ -96,7 +95,7 @@ impl Device {
         }
     }
 
-    /// Whether the device should be reopened if it delivers no stamps for a long time.
+    /// Whether it is a sound card or a sound server. Only those can hang, or keep an amplifier awake.
     pub fn may_hang(&self) -> bool {
         matches!(self.kind, DeviceKind::Cpal(_))
     }

@@ -1,11 +1,11 @@
 //! Audio playout: turns a room, a clock and the songs on disk into sound at the right instant.
 //!
 //! A [`Player`] renders ahead into a lock-free ring, periodically and on a thread of its own. A device reads from the ring:
-//! either a real one through cpal, or the virtual one, which is a sound card in software. The device's callback copies the
-//! frames, applies the volume and publishes a *stamp*, which says when they sound. It never locks, allocates, logs or decodes.
+//! a real one through cpal, a sound server, or the virtual one, which is a sound card in software. The device's callback copies
+//! the frames, applies the volume and publishes a *stamp*, which says when they sound. It never locks, allocates, logs or decodes.
 //!
-//! Clocks, song files and periodic scheduling come from the [`World`](jam_world::World). Only cpal, the optional recording and
-//! the optional trace use threads and files outside it.
+//! Clocks, song files and periodic scheduling come from the [`World`](jam_world::World). Only real devices, the optional recording
+//! and the optional trace use threads and files outside it.
 //!
 //! The player renders from [`PlayerInputs`], which its owner keeps up to date. Updates may stop at any time. The player then
 //! continues with the last room and clock that it saw, across songs, for as long as it has their files.
@@ -54,6 +54,8 @@ mod response;
 mod ring;
 mod samples;
 mod seam;
+#[cfg_attr(not(target_os = "linux"), path = "no_server.rs")]
+mod server;
 mod silence;
 mod spec;
 mod spliced_source;

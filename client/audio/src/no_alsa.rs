@@ -10,6 +10,6 @@ pub(super) fn is_silent(_pcm: &str) -> bool {
     false
 }
 
-pub(super) fn settings_of(_pcm: &str) -> BTreeMap<String, String> {
+pub(super) fn definitions() -> BTreeMap<String, String> {
     BTreeMap::new()
 }

@@ -1,17 +1,17 @@
-//! PulseAudio and PipeWire, through the PulseAudio protocol.
+//! PulseAudio and PipeWire as cpal and ALSA present them.
 //!
-//! ALSA's `pulse` plugin reaches the same servers, but on PipeWire the delay that it reports swings by tens of milliseconds.
-//! So there an ALSA output that is only this plugin is played directly, under its ALSA id. PulseAudio itself keeps the plugin,
-//! which is steadier there, while cpal's buffer settings drive its sink down to 0.5 ms of latency.
+//! Their outputs are found and listed through these libraries. Playback goes through `server.rs` wherever that can reach the
+//! server, under the same ids.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::{env, fs};
 
 use cpal::traits::{DeviceTrait, HostTrait};
 
-use super::{AudioError, alsa};
+use super::alsa;
+
+/// A chain of ALSA definitions that is longer than this is a loop.
+const CHAIN_MAX: usize = 8;
 
 /// The client library keeps the thread and socket of a dropped connection, and servers limit connections.
 static CONNECTION: Mutex<Option<Arc<cpal::Host>>> = Mutex::new(None);
@@ -36,51 +36,60 @@ pub(super) fn host(id: cpal::HostId) -> Result<Arc<cpal::Host>, cpal::Error> {
     Ok(connection.insert(Arc::new(host)).clone())
 }
 
-/// Whether an output is ALSA's `pulse` plugin.
-pub(super) fn is_plugin(output: &cpal::Device) -> bool {
-    plugin_settings(output).is_some()
+/// An output, and how it was asked for.
+#[cfg_attr(not(target_os = "linux"), allow(dead_code))]
+pub(super) struct Wanted<'a> {
+    pub device: &'a cpal::Device,
+    /// The display name.
+    pub name: &'a str,
+    /// Otherwise it is the default output.
+    pub is_named: bool,
+    pub is_host_named: bool,
 }
 
-fn plugin_settings(output: &cpal::Device) -> Option<BTreeMap<String, String>> {
-    let id = output.id().ok().filter(|id| id.host().name().eq_ignore_ascii_case("alsa"))?;
-    let settings = alsa::settings_of(id.id());
-    (settings.get("type")? == "pulse").then_some(settings)
+/// The settings of ALSA's `pulse` plugin.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Plugin {
+    pub server: Option<String>,
+    pub sink: Option<String>,
 }
 
-/// The process name of the local server, found through the pid file beside its socket. cpal does not report it.
-fn server_name() -> Option<String> {
-    let socket = match env::var("PULSE_SERVER") {
-        Ok(server) => PathBuf::from(server.strip_prefix("unix:")?),
-        Err(_) => PathBuf::from(env::var_os("XDG_RUNTIME_DIR")?).join("pulse/native"),
-    };
-    let pid: u32 = fs::read_to_string(socket.with_file_name("pid")).ok()?.trim().parse().ok()?;
-    fs::read_to_string(format!("/proc/{pid}/comm")).ok()
-}
-
-/// The sink that an ALSA output plays to, if that is the `pulse` plugin and a local PipeWire answers.
-pub(super) fn sink_behind(output: &cpal::Device) -> Result<Option<cpal::Device>, AudioError> {
-    let Some(mut settings) = plugin_settings(output) else { return Ok(None) };
-    let is_pipewire = server_name().is_some_and(|name| name.starts_with("pipewire"));
-    if !is_pipewire || settings.contains_key("server") {
-        return Ok(None);
+impl Plugin {
+    /// The plugin that an output leads to, if nothing on the way changes the sound.
+    pub fn of(output: &cpal::Device) -> Option<Self> {
+        let id = output.id().ok().filter(|id| id.host().name().eq_ignore_ascii_case("alsa"))?;
+        Self::find(&alsa::definitions(), id.id())
     }
-    // Debian's definition has `$DEVICE`, an argument that is empty by default.
-    let named = settings.remove("device").filter(|name| !name.starts_with('$'));
-    let id = cpal::ALL_HOSTS.iter().copied().find(|id| is_host(*id));
-    let Some(Ok(host)) = id.map(host) else { return Ok(None) };
-    match named.or_else(|| env::var("PULSE_SINK").ok()) {
-        // Anything that is not a sink's name, such as an index, is left to the plugin.
-        Some(name) => {
-            let mut sinks = host.output_devices().map_err(AudioError::Devices)?;
-            Ok(sinks.find(|sink| sink.id().is_ok_and(|id| id.id() == name)))
+
+    fn find(definitions: &BTreeMap<String, String>, pcm: &str) -> Option<Self> {
+        let mut path = pcm.to_owned();
+        for _ in 0..CHAIN_MAX {
+            let setting = |key: &str| definitions.get(&format!("{path}.{key}"));
+            // Debian's definition has `$DEVICE`, an argument that is empty by default.
+            let given = |key: &str| {
+                setting(key).filter(|it| !it.is_empty() && !it.starts_with('$')).cloned()
+            };
+            let table = format!("{path}.ttable");
+            let remixes = setting("slave.channels").is_some()
+                || definitions.keys().any(|key| key.starts_with(&table));
+            let next = match setting("type").map(String::as_str) {
+                Some("pulse") => {
+                    return Some(Self { server: given("server"), sink: given("device") });
+                }
+                Some("plug") if !remixes => format!("{path}.slave.pcm"),
+                Some("asym") => format!("{path}.playback.pcm"),
+                Some(_) => return None,
+                // It is another name for an output.
+                None => definitions.get(&path)?.clone(),
+            };
+            path = next;
         }
-        None => host.default_output_device().map(Some).ok_or(AudioError::NoDevice),
+        None
     }
 }
 
-/// Removes outliers from playback times. cpal asks the server for its latency between callbacks, so a time is late after a
-/// slow answer, and a period early if there was no answer yet. Late times are common and early ones rare, so the
-/// lower octile of recent times counts.
+/// Removes outliers from the playback times of a mixer that is asked for its latency, as WASAPI is. A time is late after a slow
+/// answer. Late times are common and early ones rare, so the lower octile of recent times counts.
 #[derive(Default)]
 pub(super) struct OutlierFilter {
     /// When the stream's first frame sounded, according to each recent callback.
@@ -143,6 +152,38 @@ mod tests {
     use jam_proto::sync::DeviceClock;
 
     use super::*;
+
+    #[test]
+    fn the_plugin_is_found_behind_names_and_wrappers_that_leave_the_sound_alone() {
+        let definitions = [
+            ("pulse.type", "pulse"),
+            ("pulse.device", "$DEVICE"),
+            ("den.type", "pulse"),
+            ("den.device", "headphones"),
+            ("default", "pulse"),
+            ("wrapped.type", "plug"),
+            ("wrapped.slave.pcm", "den"),
+            ("duplex.type", "asym"),
+            ("duplex.playback.pcm.type", "pulse"),
+            ("mono.type", "plug"),
+            ("mono.slave.pcm", "den"),
+            ("mono.ttable.1.0", "1"),
+            ("card.type", "hw"),
+            ("loop", "loop"),
+        ];
+        let definitions =
+            BTreeMap::from(definitions.map(|(key, value)| (key.into(), value.into())));
+        let sink_of = |pcm: &str| Plugin::find(&definitions, pcm).map(|plugin| plugin.sink);
+        for pcm in ["pulse", "default", "duplex"] {
+            assert_eq!(sink_of(pcm), Some(None), "{pcm}");
+        }
+        for pcm in ["den", "wrapped"] {
+            assert_eq!(sink_of(pcm), Some(Some("headphones".to_owned())), "{pcm}");
+        }
+        for pcm in ["mono", "card", "loop", "unknown"] {
+            assert_eq!(sink_of(pcm), None, "{pcm}");
+        }
+    }
 
     #[test]
     fn a_quick_shift_of_the_plugins_delay_is_followed_without_a_restart() {
