@@ -175,9 +175,17 @@ impl Session<'_> {
             target.used(Some(room.name()));
         }
         let next = device.moves_to.borrow().clone();
+        let has_opened = listener.player().has_opened();
         let status = device.stop(listener).await;
         tasks.shutdown().await;
         ended?;
+        // A script must learn that nothing was played in the time of `--for`.
+        let has_failed = !has_opened && leave_at.is_some_and(|at| at <= Instant::now());
+        if let Some(trouble) =
+            status.trouble.clone().filter(|_| has_failed && !self.identity.is_host)
+        {
+            return Err(Failure::refused(ErrorCode::Audio, trouble));
+        }
         output.show_last(|| summary.to_json(&status), || summary.to_text(&status));
         Ok(next.map(|room| Target::new(options, cluster, room)))
     }
@@ -197,7 +205,7 @@ impl Session<'_> {
         tasks: &mut JoinSet<()>,
     ) -> Result<Listening, Failure> {
         let (Target { cluster, room, .. }, Self { options, args, spec, user, .. }) = (target, self);
-        let Identity { id, name, start, is_host } = &self.identity;
+        let Identity { id, name, start, is_host, waits_for_output } = &self.identity;
         let memory = DeviceMemory::open(options, if *is_host { HOST } else { name }, args.volume)?;
         let remembered = memory.get();
         let player = PlayerConfig {
@@ -214,7 +222,7 @@ impl Session<'_> {
             quality: args.quality,
             player,
         };
-        let listener = Listener::start_with_directory(config, cluster.directory())?;
+        let listener = Listener::start_with_output(config, cluster.directory(), *waits_for_output)?;
         let is_json = self.output.is_json();
         // People start the other players in order to hear them. `jam host` is also started by a reboot.
         let was_silent = *is_host && remembered.is_silent && *start == Start::Sounding;

@@ -17,6 +17,10 @@ const COMPONENTS: &str = "
 wireplumber.components = [
   { name = libwireplumber-module-metadata, type = module }
   { name = libwireplumber-module-default-nodes, type = module }";
+/// The default output, and one with a fixed sink.
+const ALSA_OUTPUTS: &str = "
+pcm.default { type pulse }
+pcm.room { type pulse device room hint { show on description Room } }";
 const FRAME_BYTES: usize = 4;
 
 #[derive(Clone, Copy, Debug)]
@@ -34,11 +38,16 @@ pub struct Daemon {
 }
 
 impl Daemon {
-    pub fn start(kind: Kind, dir: PathBuf) -> Result<Self> {
+    /// The settings of a server that has not started yet.
+    pub fn stopped(kind: Kind, dir: PathBuf) -> Result<Self> {
         fs::create_dir_all(&dir)?;
-        fs::write(dir.join("alsa.conf"), "pcm.default { type pulse }")?;
+        fs::write(dir.join("alsa.conf"), ALSA_OUTPUTS)?;
         fs::write(dir.join("client.conf"), "autospawn = no\n")?;
-        let mut daemon = Self { kind, dir, processes: Vec::new(), sink_module: String::new() };
+        Ok(Self { kind, dir, processes: Vec::new(), sink_module: String::new() })
+    }
+
+    pub fn start(kind: Kind, dir: PathBuf) -> Result<Self> {
+        let mut daemon = Self::stopped(kind, dir)?;
         match kind {
             Kind::PipeWire => {
                 daemon.run(&mut pipewire("pipewire")?, "pipewire-0")?;
@@ -54,9 +63,23 @@ impl Daemon {
     pub fn add_sink(&mut self) -> Result<()> {
         let load = ["load-module", "module-null-sink", "sink_name=room", "rate=48000"];
         self.sink_module = self.pactl(&load)?;
-        let is_default = || self.pactl(&["get-default-sink"]).is_ok_and(|sink| sink == "room");
+        let is_default = || {
+            self.pactl(&["set-default-sink", "room"]).is_ok()
+                && self.pactl(&["get-default-sink"]).is_ok_and(|sink| sink == "room")
+        };
         wait_until("the default sink", || Ok(is_default().then_some(())))?;
         self.processes.iter().try_for_each(Process::raise_priority)
+    }
+
+    /// Adds a sink to which the server can move streams, and makes it the default.
+    pub fn add_other_sink(&self) -> Result<()> {
+        self.pactl(&["load-module", "module-null-sink", "sink_name=laptop"])?;
+        wait_until("the other sink", || Ok(self.pactl(&["set-default-sink", "laptop"]).ok()))
+            .map(drop)
+    }
+
+    pub fn streams(&self) -> Result<usize> {
+        Ok(self.pactl(&["list", "short", "sink-inputs"])?.lines().count())
     }
 
     pub fn remove_sink(&self) -> Result<()> {

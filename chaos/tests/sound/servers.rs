@@ -89,3 +89,50 @@ fn a_sink_that_vanished_is_used_again_when_it_returns() -> Result<()> {
     }
     Ok(())
 }
+
+fn a_named_sink_is_awaited_and_never_replaced(kind: Kind) -> Result<()> {
+    let stage = Stage::with_noise(90.0)?;
+    let stopped = Daemon::stopped(kind, stage.path("daemon"))?;
+    let mut listeners = [
+        join(&stage, &stopped, "ann", "alsa:room")?,
+        join(&stage, &stopped, "bob", "pulseaudio:room")?,
+    ];
+    wait_until_present_without_device(&stage)?;
+    let mut daemon = Daemon::start(kind, stage.path("daemon"))?;
+    daemon.add_other_sink()?;
+    listeners.iter_mut().try_for_each(|listener| listener.play_on(0.0))?;
+    daemon.remove_sink()?;
+    wait_until_present_without_device(&stage)?;
+    ensure!(daemon.streams()? == 0, "the music has moved to other speakers");
+    daemon.add_sink()?;
+    daemon.separate_streams()?;
+    listeners.iter_mut().try_for_each(|listener| listener.play_on(0.0))?;
+    ensure!(daemon.record(1, 1)?.iter().all(|channel| channel.first_sound_ns().is_some()));
+    Ok(())
+}
+
+#[test]
+fn a_named_sink_of_pipewire_is_awaited_and_never_replaced() -> Result<()> {
+    a_named_sink_is_awaited_and_never_replaced(Kind::PipeWire)
+}
+
+#[test]
+fn a_named_sink_of_pulseaudio_is_awaited_and_never_replaced() -> Result<()> {
+    a_named_sink_is_awaited_and_never_replaced(Kind::PulseAudio)
+}
+
+#[test]
+fn a_long_pause_releases_the_sink_and_play_returns_in_step() -> Result<()> {
+    let stage = Stage::with_noise(90.0)?;
+    let daemon = Daemon::start(Kind::PulseAudio, stage.path("daemon"))?;
+    let mut listeners = join_both(&stage, &daemon)?;
+    listeners.iter_mut().try_for_each(|listener| listener.play_on(0.0))?;
+    stage.cluster.jam(&["pause", &stage.room])?;
+    wait_until("the release", || Ok((daemon.streams()? == 0).then_some(())))?;
+    for listener in &mut listeners {
+        listener.wait_for("paused", |line| line["state"] == "paused")?;
+    }
+    ensure!(stage.devices()?.iter().all(|device| device != "no device"));
+    stage.cluster.jam(&["play", &stage.room])?;
+    expect_music("after the pause", &stage, &daemon, &mut listeners)
+}

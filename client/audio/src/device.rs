@@ -96,7 +96,7 @@ impl Device {
     }
 
     /// Whether it is a sound card or a sound server. Only those can hang, or keep an amplifier awake.
-    pub fn may_hang(&self) -> bool {
+    pub fn is_real(&self) -> bool {
         matches!(self.kind, DeviceKind::Cpal(_))
     }
 }

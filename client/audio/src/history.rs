@@ -80,6 +80,7 @@ impl History {
     }
 
     /// The latest piece.
+    #[cfg(test)]
     pub fn last(&self) -> Option<&RenderedBlock> {
         self.pieces.back()
     }

@@ -42,6 +42,7 @@ mod gate;
 mod history;
 mod library;
 mod mixer;
+mod output;
 mod periodic;
 mod playback_time;
 mod player;

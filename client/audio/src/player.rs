@@ -5,17 +5,19 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use jam_proto::time::SharedTime;
+use jam_proto::time::{Flicks, SharedTime};
 use jam_world::{Pacer, World};
 
 use super::clocks::ClockPair;
-use super::device::Device;
 use super::gate::Window;
 use super::library::Library;
-use super::render::Renderer;
+use super::output::Output;
+use super::render::{Absence, Renderer};
 use super::report::Report;
 use super::response::ResponseMeter;
+use super::ring::ring;
 use super::trace::{Context, Trace};
+use super::virtual_device::VIRTUAL_RATE;
 use super::{
     AudioError, OutputSpec, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus, Trims, periodic,
 };
@@ -30,6 +32,7 @@ struct Shared {
     /// The bits of an `f32`.
     volume: AtomicU32,
     muted: AtomicBool,
+    has_opened: AtomicBool,
     window: Mutex<Window>,
     /// The trim that overrides the saved ones for all devices, if it is set.
     trim_ns: Mutex<Option<i64>>,
@@ -51,10 +54,7 @@ const LATE_NS: i64 = 95_000_000;
 /// How far back the renderer can report what sounded.
 const REMEMBERED_NS: i64 = 500_000_000;
 const CLOCKS_EVERY_NS: i64 = 50_000_000;
-/// A device that has not asked for audio for this long counts as hung.
-const HANGS_AFTER_NS: i64 = 2_000_000_000;
 const STALL_NS: i64 = 500_000_000;
-const REOPEN_EVERY_NS: i64 = 1_000_000_000;
 
 impl Player {
     /// Opens the output and starts to play.
@@ -63,16 +63,36 @@ impl Player {
         config: PlayerConfig,
         inputs: PlayerInputs,
     ) -> Result<Self, AudioError> {
+        Self::begin(world, config, inputs, false)
+    }
+
+    /// Like [`Player::start`], but an output that is not there yet is only [`PlayerStatus::trouble`], and plays once it is.
+    #[doc(hidden)]
+    pub fn start_or_wait(
+        world: &World,
+        config: PlayerConfig,
+        inputs: PlayerInputs,
+    ) -> Result<Self, AudioError> {
+        Self::begin(world, config, inputs, true)
+    }
+
+    fn begin(
+        world: &World,
+        config: PlayerConfig,
+        inputs: PlayerInputs,
+        waits: bool,
+    ) -> Result<Self, AudioError> {
         let shared = Arc::new(Shared {
             volume: AtomicU32::new(config.volume.to_bits()),
             muted: AtomicBool::new(false),
+            has_opened: AtomicBool::new(false),
             window: Mutex::new(Window::ALWAYS),
             trim_ns: Mutex::new(config.trim_ns),
             changes: Mutex::default(),
             status: Mutex::default(),
         });
         let urgent = config.urgent;
-        let start = || Playing::start(world.clone(), config, inputs, shared.clone());
+        let start = || Playing::start(world.clone(), config, inputs, shared.clone(), waits);
         // A sound system can fail in many ways, and some of them are panics.
         let started = catch_unwind(AssertUnwindSafe(start));
         let mut playing = started.unwrap_or(Err(AudioError::Broke))?;
@@ -85,6 +105,12 @@ impl Player {
         };
         let turns = periodic::begin(world, "jam-player", urgent, move || playing.turn(), on_panic)?;
         Ok(Self { shared, turns })
+    }
+
+    /// Whether the output has ever been open.
+    #[doc(hidden)]
+    pub fn has_opened(&self) -> bool {
+        self.shared.has_opened.load(Ordering::Relaxed)
     }
 
     /// Changes this listener's volume, 0.0 to 1.0.
@@ -178,19 +204,15 @@ impl Shared {
 
 struct Playing {
     world: World,
-    config: PlayerConfig,
     inputs: PlayerInputs,
     shared: Arc<Shared>,
-    device: Option<Device>,
-    trouble: Option<String>,
+    output: Output,
     renderer: Renderer,
     clocks: ClockPair,
     meter: ResponseMeter,
     trace: Option<Trace>,
     turned_ns: i64,
-    stamped_ns: i64,
     clocks_read_ns: i64,
-    opened_ns: i64,
     traced_ns: i64,
     traced: Report,
 }
@@ -198,32 +220,37 @@ struct Playing {
 impl Playing {
     fn start(
         world: World,
-        mut config: PlayerConfig,
+        config: PlayerConfig,
         inputs: PlayerInputs,
         shared: Arc<Shared>,
+        waits: bool,
     ) -> Result<Self, AudioError> {
         let trace = config.trace.as_deref().map(Trace::create).transpose()?;
-        let (device, writer) = Device::open(&world, &mut config, shared.gain())?;
         let is_audible = config.output != OutputSpec::None;
         let library = Library::new(inputs.songs.clone(), is_audible, config.normalizes);
-        let trim_ns = shared.trim_ns(&config.trims, &device.id);
-        let renderer = Renderer::new(writer, device.rate, device.settle, library, trim_ns);
+        let (output, writer) = Output::open(world.clone(), config, shared.gain(), waits)?;
+        shared.status().trouble = output.trouble().map(str::to_owned);
+        let renderer = if let Some((device, writer)) = output.device().zip(writer) {
+            let trim_ns = shared.trim_ns(&output.config.trims, &device.id);
+            Renderer::new(writer, device.rate, device.settle, library, trim_ns)
+        } else {
+            let (unread, _) = ring(VIRTUAL_RATE, 0.0);
+            let mut renderer = Renderer::new(unread, VIRTUAL_RATE, 0, library, 0);
+            renderer.detach(Absence::Missing);
+            renderer
+        };
         let now = world.clock.mono_ns();
         Ok(Self {
             clocks: ClockPair::new(world.clock.as_ref(), || world.clock.raw_ns()),
             world,
-            config,
             inputs,
             shared,
-            device: Some(device),
-            trouble: None,
+            output,
             renderer,
             meter: ResponseMeter::default(),
             trace,
             turned_ns: now,
-            stamped_ns: now,
             clocks_read_ns: now,
-            opened_ns: now,
             traced_ns: i64::MIN / 2,
             traced: Report::default(),
         })
@@ -238,14 +265,14 @@ impl Playing {
             self.clocks_read_ns = now;
         }
         if now - self.turned_ns > STALL_NS {
-            // This thread was stalled, not the device, so restart the device's timeout.
-            self.stamped_ns = now;
+            self.output.extend_timeout(now);
         }
         self.turned_ns = now;
-        self.poll_device(now);
+        self.output.poll(&mut self.renderer, &self.clocks, now);
         self.renderer.set_gain(self.shared.gain());
-        if let Some(device) = &self.device {
-            self.renderer.set_trim(self.shared.trim_ns(&self.config.trims, &device.id));
+        if let Some(device) = self.output.device() {
+            self.shared.has_opened.store(true, Ordering::Relaxed);
+            self.renderer.set_trim(self.shared.trim_ns(&self.output.config.trims, &device.id));
         }
         // Take the changes before loading the room, so that the room contains them all.
         let changes = std::mem::take(&mut *self.shared.changes());
@@ -257,8 +284,12 @@ impl Playing {
         let view = view.filter(|view| view.holds(self.world.clock.as_ref()));
         let has_more = self.renderer.advance(room, view, now, self.clocks.other(now));
         self.measure(changes, now);
+        let reach_ns = self.meter.response().reach_ns.unwrap_or(0);
+        self.output.follow(&mut self.renderer, self.shared.gain(), reach_ns);
         self.publish();
         match self.traced.state {
+            _ if self.output.device().is_none() => TURN_EVERY,
+            _ if self.renderer.absence.is_some() => EAGER_TURN_EVERY,
             PlayerState::Joining | PlayerState::Starved => EAGER_TURN_EVERY,
             _ if has_more => REST_AFTER,
             _ => TURN_EVERY,
@@ -268,46 +299,12 @@ impl Playing {
     /// Measures how soon the latest changes can be heard.
     fn measure(&mut self, changes: Vec<SharedTime>, now: i64) {
         let Some(view) = &self.renderer.view else { return };
-        let reach = self.renderer.reach();
-        self.meter.update_reach(reach, view.map.at(self.clocks.other(now)), now);
+        let shared_now = view.map.at(self.clocks.other(now));
+        let expected = |absence: Absence| shared_now + Flicks::from_nanos(absence.reach_ns());
+        let reach = self.renderer.reach().or(self.renderer.absence.map(expected));
+        self.meter.update_reach(reach, shared_now, now);
         if let Some(reach) = reach {
             changes.into_iter().for_each(|stamp| self.meter.record_change(stamp, reach, now));
-        }
-    }
-
-    /// Reads the device's stamps, and reopens the device if it is gone.
-    fn poll_device(&mut self, now: i64) {
-        let Some(device) = &self.device else {
-            if now - self.opened_ns >= REOPEN_EVERY_NS {
-                self.reopen(now);
-            }
-            return;
-        };
-        while let Some(stamp) = self.renderer.next_stamp() {
-            self.renderer.observe(stamp, device.raw_ns(stamp.at_ns, &self.clocks));
-            self.stamped_ns = now;
-        }
-        let hangs = device.may_hang() && now - self.stamped_ns > HANGS_AFTER_NS;
-        let lost = device.lost().or(hangs.then_some("the device stopped accepting audio"));
-        if let Some(why) = lost {
-            tracing::warn!("{}: {why}; trying again", device.name);
-            self.trouble = Some(why.to_owned());
-            self.device = None;
-            self.opened_ns = now;
-        }
-    }
-
-    fn reopen(&mut self, now: i64) {
-        self.opened_ns = now;
-        match Device::open(&self.world, &mut self.config, self.shared.gain()) {
-            Ok((device, writer)) => {
-                tracing::info!("{}: playing again", device.name);
-                self.renderer.attach(writer, device.rate, device.settle);
-                self.device = Some(device);
-                self.trouble = None;
-                self.stamped_ns = now;
-            }
-            Err(error) => self.trouble = Some(error.to_string()),
         }
     }
 
@@ -369,8 +366,8 @@ impl Playing {
             underruns: self.renderer.underruns,
             jumps: self.renderer.jumps,
             response: self.meter.response(),
-            device: self.device.as_ref().map_or_else(String::new, |device| device.name.clone()),
-            trouble: self.trouble.clone(),
+            device: self.output.name().to_owned(),
+            trouble: self.output.trouble().map(str::to_owned),
         };
         self.traced = report;
         self.traced_ns = at;

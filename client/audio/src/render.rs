@@ -8,6 +8,7 @@
 //! Audio is rendered [`LEAD_MS`] ahead of the device. When a change of the room affects audio that was already rendered, that
 //! part is discarded and rendered again ([`revise`]).
 
+mod absence;
 mod piece;
 mod revise;
 
@@ -17,6 +18,7 @@ use jam_proto::room::Room;
 use jam_proto::sync::{Controller, DeviceClock, SharedMap};
 use jam_proto::time::{FLICKS_PER_SECOND, SharedTime};
 
+use super::ClockView;
 use super::due::{Due, Playhead};
 use super::gate::Window;
 use super::history::History;
@@ -24,7 +26,7 @@ use super::library::Library;
 use super::mixer::Mixer;
 use super::ring::{RingWriter, Stamp};
 use super::silence::{Silence, SilenceMeter};
-use super::{ClockView, PlayerState};
+pub use absence::Absence;
 
 /// How far ahead of the device audio is rendered. Less one turn of the player, this is the longest stall that causes no underrun.
 const LEAD_MS: u64 = 320;
@@ -51,6 +53,8 @@ pub struct Renderer {
     pub(super) window: Window,
     pub(super) underruns: u64,
     pub(super) jumps: u64,
+    /// Why there is no device. It lasts until the next device plays what was rendered for it.
+    pub(super) absence: Option<Absence>,
     ring: RingWriter,
     controller: Controller,
     /// The next device frame to render.
@@ -101,6 +105,7 @@ impl Renderer {
             window: Window::ALWAYS,
             underruns: 0,
             jumps: 0,
+            absence: None,
             ring,
             controller: Controller::default(),
             written: 0,
@@ -129,9 +134,6 @@ impl Renderer {
 
     /// Switches to a new device, and resets all state that belongs to the old one.
     pub fn attach(&mut self, ring: RingWriter, rate: u32, settle: u32) {
-        if self.history.last().is_some_and(|piece| piece.state == PlayerState::Playing) {
-            self.underruns += 1;
-        }
         self.silence.detach();
         self.mixer.set_rate(rate);
         self.history.clear();
@@ -220,6 +222,7 @@ impl Renderer {
         let Window { from, until } = self.window;
         self.ring.set_open(self.frame_at(&view, from)..self.frame_at(&view, until));
         self.start_or_catch_up();
+        self.absence = self.absence.filter(|_| self.sounding < self.first);
         let has_more = self.revise(&room, &view, now_ns);
         let goal = self.taken() + self.frames_in(LEAD_MS);
         while !has_more && self.written < goal && self.ring.has_room(self.written) {

@@ -1,12 +1,13 @@
 //! Reports what the output is playing, from the rendered blocks and the device's clock.
 
 use jam_proto::quality::Quality;
+use jam_proto::room::Room;
 use jam_proto::time::{FLICKS_PER_SECOND, Flicks, SharedTime};
 
 use super::clocks::ClockPair;
 use super::due::{Due, Playhead, Song};
 use super::history::RenderedBlock;
-use super::render::Renderer;
+use super::render::{Absence, Renderer};
 use super::{ClockView, PlayerState};
 
 /// At `mono_ns`, the song's frame `frame` begins at the output.
@@ -71,6 +72,9 @@ impl Renderer {
         let (Some(room), Some(view)) = (&self.room, &self.view) else { return silent };
         let shared_ns = Some(view.map.at(now_raw_ns + self.trim_ns).as_nanos());
         let silent = Report { shared_ns, ..silent };
+        if let Some(absence) = self.absence {
+            return self.scheduled(silent, room, view.map.at(now_raw_ns + self.trim_ns), absence);
+        }
         if !self.clock.ready() {
             return silent;
         }
@@ -99,6 +103,19 @@ impl Renderer {
             ..silent
         };
         self.at_frame_start(report, view, piece, frame, playhead, clocks)
+    }
+
+    /// Without a device, the position is that of the room's schedule.
+    fn scheduled(&self, silent: Report, room: &Room, now: SharedTime, absence: Absence) -> Report {
+        let (due, _) = Due::at(room, now);
+        let state = match (due.state, absence) {
+            (PlayerState::Playing, Absence::Missing) => PlayerState::Starved,
+            (PlayerState::Playing, _) if self.window.contains(now) => PlayerState::Joining,
+            // This includes a song that plays on another speaker.
+            (state, _) => state,
+        };
+        let frame = due.frame_at(Playhead::new(now)).max(0.0) as u64;
+        Report { state, song: due.song, frame, origin: Some(due.origin.0), ..silent }
     }
 
     /// Moves a report of device frame `frame` to the start of the song's frame that sounds with it.

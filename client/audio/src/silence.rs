@@ -48,6 +48,11 @@ impl SilenceMeter {
         }
     }
 
+    /// Counts nothing until the next sound.
+    pub(super) fn suspend(&mut self) {
+        *self = Self { silence: self.silence, ..Self::default() };
+    }
+
     /// Processes a stamp whose first frame sounds at `raw_ns` on a device with this `rate`. `history` is what was rendered, and
     /// `is_due` says whether a song is due at an instant of the raw clock.
     pub(super) fn observe(

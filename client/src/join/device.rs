@@ -30,6 +30,8 @@ pub(crate) struct Identity {
     pub start: Start,
     /// It is the player of `jam host`.
     pub is_host: bool,
+    /// Whether it starts even if its output is not there yet.
+    pub waits_for_output: bool,
 }
 
 pub(super) struct Device {
@@ -51,11 +53,17 @@ pub(super) struct Device {
 
 impl Identity {
     pub fn new(name: Option<String>, start: Start) -> Self {
-        Self { id: rand::random(), name: name.unwrap_or_default(), start, is_host: false }
+        Self {
+            id: rand::random(),
+            name: name.unwrap_or_default(),
+            start,
+            is_host: false,
+            waits_for_output: true,
+        }
     }
 
-    pub fn of_host() -> Self {
-        Self { is_host: true, ..Self::new(None, Start::Sounding) }
+    pub fn of_host(waits_for_output: bool) -> Self {
+        Self { is_host: true, waits_for_output, ..Self::new(None, Start::Sounding) }
     }
 }
 

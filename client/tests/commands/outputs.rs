@@ -36,6 +36,7 @@ async fn outputs_that_nobody_can_hear_are_not_listed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_joins_without_a_card_is_told_what_plays_without_one() {
+    // It waits for a card, and fails if none has come in the time of `--for`.
     let node = FakeNode::start().await;
     let user = User::of(&[&node]);
     for config in [NO_CARD, LOST_CARD] {

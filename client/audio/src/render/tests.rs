@@ -20,7 +20,7 @@ use jam_proto::time::Flicks;
 use super::*;
 use crate::clocks::ClockPair;
 use crate::ring::{CHANNELS, RingReader, ring};
-use crate::{ClockStanding, SongFiles};
+use crate::{ClockStanding, PlayerState, SongFiles};
 
 const DEVICE_RATE: u32 = 48_000;
 const PERIOD: usize = 512;

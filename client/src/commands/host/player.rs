@@ -162,7 +162,7 @@ impl<'a> Player<'a> {
 /// Listens to the room on this machine. The plain display leaves the QR code on the screen.
 async fn play(party: &Party<'_>, leave_at: Option<Instant>) -> Result<(), Failure> {
     let Party { args, user, room, .. } = party;
-    let listen = async |output| {
+    let listen = async |output: Option<String>, waits_for_output: bool| {
         let args = JoinArgs {
             room: RoomArg::named(room.to_string()),
             headless: args.headless,
@@ -180,15 +180,21 @@ async fn play(party: &Party<'_>, leave_at: Option<Instant>) -> Result<(), Failur
             trace: None,
             cache_mb: CACHE_MB,
         };
-        join_as(user, None, &args, Identity::of_host(), for_join(), user.output()).await
+        let identity = Identity::of_host(waits_for_output);
+        join_as(user, None, &args, identity, for_join(), user.output()).await
     };
-    match listen(args.output.clone()).await {
+    let failure = match listen(args.output.clone(), false).await {
+        Err(failure) if failure.code() == ErrorCode::Audio => failure,
+        ended => return ended,
+    };
+    let text = format!(
+        "This machine is silent until a sound card can be used. Guests still hear the music.\n({failure})"
+    );
+    banner::notice(user, "no_sound", &text).await;
+    match listen(args.output.clone(), true).await {
+        // Waiting does not help against an unknown backend, or a recording that can't be written.
         Err(failure) if failure.code() == ErrorCode::Audio => {
-            let text = format!(
-                "No sound card can be used, so this machine stays silent. Guests still hear the music.\n({failure})"
-            );
-            banner::notice(user, "no_sound", &text).await;
-            listen(Some("none".to_owned())).await
+            listen(Some("none".to_owned()), false).await
         }
         ended => ended,
     }

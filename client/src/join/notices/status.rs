@@ -113,8 +113,12 @@ impl Notices {
             return None;
         }
         self.trouble.clone_from(&status.trouble);
-        let trouble = self.trouble.as_ref()?;
+        let Some(trouble) = &self.trouble else {
+            let value = json!({"event": "output", "device": status.device});
+            return Some(self.say(value, format!("{} is connected", text::clean(&status.device))));
+        };
         let value = json!({"event": "trouble", "message": trouble});
-        Some(self.say(value, format!("! {}", text::clean(trouble))))
+        let outlook = if status.device.is_empty() { " (Jam keeps trying)" } else { "" };
+        Some(self.say(value, format!("! {}{outlook}", text::clean(trouble))))
     }
 }

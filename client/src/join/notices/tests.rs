@@ -104,6 +104,17 @@ fn a_song_that_begins_by_itself_is_told_once() {
 }
 
 #[test]
+fn a_missing_output_and_its_return_are_told_once() {
+    let mut notices = Notices::new(false);
+    let missing = PlayerStatus { trouble: Some("it is gone".into()), ..PlayerStatus::default() };
+    assert_eq!(notices.of_status(&missing, true, None), ["! it is gone (Jam keeps trying)"]);
+    assert_eq!(notices.of_status(&missing, true, None), Vec::<String>::new());
+    let back = PlayerStatus { device: "Headphones".into(), ..PlayerStatus::default() };
+    assert_eq!(notices.of_status(&back, true, None), ["Headphones is connected"]);
+    assert_eq!(notices.of_status(&back, true, None), Vec::<String>::new());
+}
+
+#[test]
 fn a_silence_is_told_once_it_is_over() {
     let mut notices = Notices::new(false);
     let playing = PlayerStatus { state: PlayerState::Playing, ..PlayerStatus::default() };

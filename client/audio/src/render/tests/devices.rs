@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::Silence;
+use crate::report::Report;
 
 impl Sim {
     /// Switches to another device.
@@ -13,6 +14,24 @@ impl Sim {
         self.device_ppm = ppm;
         self.began = now;
         self.renderer.attach(writer, rate, 0);
+    }
+
+    /// Lets time pass until `seconds` without any stamp, and returns what the player reports then.
+    fn pass_without_device(&mut self, seconds: f64) -> Report {
+        self.began += seconds - self.sounds(self.reader.next_frame());
+        let now_ns = self.now_ns();
+        self.renderer.advance(self.published.clone(), Some(Arc::new(self.view)), now_ns, now_ns);
+        let machine = jam_world::World::real().clock;
+        let clocks = ClockPair::new(machine.as_ref(), || machine.mono_ns());
+        self.renderer.report(clocks.mono(now_ns), &clocks)
+    }
+
+    fn now_ns(&self) -> i64 {
+        (self.sounds(self.reader.next_frame()) * 1e9).round() as i64
+    }
+
+    fn is_needed(&self) -> bool {
+        self.renderer.is_needed(self.now_ns())
     }
 
     /// Whether the output was silent between two times in seconds.
@@ -53,8 +72,70 @@ fn a_new_device_resumes_at_the_current_position() {
     // Audio returns within a tenth of a second, and the controller removes the drift that the first stamp can't reveal.
     assert!(sim.worst(pulled + 0.1, pulled + 3.0, &[]) < 4.0 * CLOSE);
     assert!(sim.worst(pulled + 3.0, 9.0, &[]) < CLOSE, "{}", sim.worst(pulled + 3.0, 9.0, &[]));
-    // The silence in between is counted once.
-    assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (1, 0));
+    // The silence in between is counted once, and not blamed on a busy machine.
+    assert_eq!(sim.renderer.silence().times, 1);
+    assert_eq!((sim.renderer.underruns, sim.renderer.jumps), (0, 0));
+}
+
+#[test]
+fn a_device_is_needed_from_the_announcement_of_a_song_to_its_end() {
+    let mut sim = Sim::empty(0.0);
+    sim.publish();
+    sim.pass_without_device(0.1);
+    assert!(!sim.is_needed(), "the room is empty");
+    sim.add(44_100 * 4, 44_100);
+    sim.event(1.0, EventKind::Played);
+    sim.publish();
+    sim.pass_without_device(0.8);
+    assert!(sim.is_needed(), "the song is about to begin");
+    sim.event(2.0, EventKind::Paused { nobody_listening: false });
+    sim.publish();
+    sim.pass_without_device(2.1);
+    assert!(!sim.is_needed(), "the room is paused");
+    sim.event(3.0, EventKind::Played);
+    sim.publish();
+    sim.pass_without_device(4.0);
+    assert!(sim.is_needed());
+    sim.renderer.window = Window::NEVER;
+    assert!(!sim.is_needed(), "the sound is on another speaker");
+    sim.renderer.window = Window::ALWAYS;
+    sim.pass_without_device(6.1);
+    assert!(!sim.is_needed(), "the queue has run out");
+}
+
+#[test]
+fn a_released_device_comes_back_in_step_and_without_a_dropout() {
+    let mut sim = Sim::new(0.0, &[(44_100, 8.0)]);
+    sim.run_until(2.0);
+    sim.event(3.0, EventKind::Paused { nobody_listening: false });
+    sim.publish();
+    sim.run_until(4.0);
+    sim.renderer.detach(Absence::Released { reach_ns: 0 });
+    let paused = sim.pass_without_device(40.0);
+    assert_eq!(paused.state, PlayerState::Paused);
+    assert!(paused.frame.abs_diff(2 * 44_100) <= 1, "{}", paused.frame);
+    // The device is too slow for the first notes.
+    sim.event(50.0, EventKind::Played);
+    sim.publish();
+    assert_eq!(sim.pass_without_device(50.05).state, PlayerState::Joining);
+    sim.plug(DEVICE_RATE, 0.0);
+    sim.run_until(52.0);
+    assert!(sim.worst(50.15, 52.0, &[]) < CLOSE, "{}", sim.worst(50.15, 52.0, &[]));
+    assert_eq!(sim.renderer.absence, None);
+    assert_eq!((sim.renderer.silence(), sim.renderer.underruns), (Silence::default(), 0));
+}
+
+#[test]
+fn without_a_device_a_song_is_followed_but_not_reported_as_heard() {
+    let mut sim = Sim::new(0.0, &[(44_100, 8.0)]);
+    sim.renderer.detach(Absence::Missing);
+    let missing = sim.pass_without_device(3.0);
+    assert_eq!(missing.state, PlayerState::Starved);
+    assert!(missing.frame.abs_diff(2 * 44_100) <= 1, "{}", missing.frame);
+    // A speaker is asked to take the sound only while it keeps up with the room.
+    sim.renderer.window = Window::NEVER;
+    sim.renderer.detach(Absence::Released { reach_ns: 0 });
+    assert_eq!(sim.pass_without_device(4.0).state, PlayerState::Playing);
 }
 
 #[test]
