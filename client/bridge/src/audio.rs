@@ -10,6 +10,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
+use tokio::sync::watch;
+
 use crate::config::Format;
 use feed::Feed;
 pub(crate) use feed::{Packet, Reader};
@@ -25,12 +27,19 @@ pub(crate) struct Audio {
     /// By format. Only readers keep a feed alive.
     encoded: Mutex<[Weak<Feed>; Format::ALL.len()]>,
     ffmpeg: Option<PathBuf>,
+    /// Whether the sound has been silent for so long that speakers may sleep.
+    pub is_idle: watch::Sender<bool>,
 }
 
 impl Audio {
     pub fn new(ffmpeg: Option<PathBuf>) -> Self {
         let ffmpeg = ffmpeg.filter(|program| mp3::is_supported(program));
-        Self { pcm: Feed::new(), encoded: Mutex::default(), ffmpeg }
+        Self {
+            pcm: Feed::new(),
+            encoded: Mutex::default(),
+            ffmpeg,
+            is_idle: watch::Sender::new(false),
+        }
     }
 
     pub fn offers(&self, format: Format) -> bool {

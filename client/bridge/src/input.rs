@@ -4,6 +4,9 @@ use std::sync::Arc;
 
 use crate::audio::{Audio, BLOCK_BYTES, CHANNELS, Packet, RATE};
 
+/// 30 s, after which players release their sound cards too. A pause and an empty queue both arrive as exact silence.
+pub(crate) const IDLE_AFTER_BLOCKS: usize = 1500;
+
 /// Where a bridge's sound goes in. Feed it all the time, with silence during a pause.
 pub struct Input {
     audio: Arc<Audio>,
@@ -11,11 +14,19 @@ pub struct Input {
     block: Vec<u8>,
     block_at_ns: i64,
     noise: u32,
+    silent_blocks: usize,
 }
 
 impl Input {
     pub(crate) fn new(audio: Arc<Audio>, clock_offset_ns: i64) -> Self {
-        Self { audio, clock_offset_ns, block: Vec::new(), block_at_ns: 0, noise: 1 }
+        Self {
+            audio,
+            clock_offset_ns,
+            block: Vec::new(),
+            block_at_ns: 0,
+            noise: 1,
+            silent_blocks: 0,
+        }
     }
 
     /// Takes interleaved 48 kHz stereo, whose first frame is to be heard [`crate::Config::buffer`] after `at_mono_ns` of
@@ -31,10 +42,20 @@ impl Input {
                 self.block.extend_from_slice(&sample.to_le_bytes());
             }
             if self.block.len() == BLOCK_BYTES {
+                self.count_silence();
                 let at_us = (self.block_at_ns + self.clock_offset_ns).div_euclid(1000);
                 self.audio.publish(Packet { at_us, data: std::mem::take(&mut self.block).into() });
             }
         }
+    }
+
+    fn count_silence(&mut self) {
+        let is_silent = self.block.iter().all(|byte| *byte == 0);
+        self.silent_blocks = if is_silent { self.silent_blocks.saturating_add(1) } else { 0 };
+        let is_idle = self.silent_blocks >= IDLE_AFTER_BLOCKS;
+        self.audio
+            .is_idle
+            .send_if_modified(|was_idle| std::mem::replace(was_idle, is_idle) != is_idle);
     }
 
     /// Rounds with triangular dither. Silence stays exact, so that amplifiers can go to standby.

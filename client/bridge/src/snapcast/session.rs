@@ -2,6 +2,8 @@
 //!
 //! A time request is stamped when it is read, and its reply when it is written, so the wait in between causes no error.
 //! Sound waits in the shared ring rather than in the socket, and replies overtake it there.
+//!
+//! A long silence is not sent, so that the client closes its sound card.
 
 use std::io;
 use std::sync::Arc;
@@ -20,7 +22,7 @@ use crate::audio::{self, Packet, Reader};
 use crate::config::{Format, SnapcastCodec};
 use crate::device::{Change, Kind};
 use crate::protocol::Context;
-use crate::registry::{Attached, Live};
+use crate::registry::Live;
 
 /// Clients ask for the time about once a second.
 const IDLE_MAX: Duration = Duration::from_secs(30);
@@ -119,20 +121,34 @@ struct Sender<'a> {
     buffer: Vec<u8>,
 }
 
-impl<'a> Sender<'a> {
+impl Sender<'_> {
     async fn run(
         mut self,
         hello: u16,
         mut replies: mpsc::Receiver<Outgoing<'static>>,
     ) -> io::Result<()> {
         let mut table = self.context.registry.watch();
-        let (mut request, mut sound) = (hello, None);
+        let mut idle = self.context.audio.is_idle.subscribe();
+        let mut hello = Some(hello);
+        let mut attached = None;
+        let mut sound = None;
         loop {
             let settings = self.settings();
-            self.send(&[Outgoing::Settings { request, settings }]).await?;
-            request = 0;
+            let is_idle = *idle.borrow_and_update();
+            let request = hello.take();
+            self.send(&[Outgoing::Settings { request: request.unwrap_or(0), settings }]).await?;
+            // An idle client still counts as listening.
             if settings.muted {
+                attached = None;
+            } else if attached.is_none() {
+                attached = Some(self.context.registry.attach(Some(self.id)));
+            }
+            if settings.muted || is_idle {
                 sound = None;
+                // The ESP32 client asks for the time only after a header, and would be dropped without one.
+                if request.is_some() {
+                    self.send_header().await?;
+                }
             } else if sound.is_none() {
                 sound = Some(self.start_sound().await?);
             }
@@ -140,6 +156,7 @@ impl<'a> Sender<'a> {
                 tokio::select! {
                     biased;
                     _ = table.changed() => if self.settings() != settings { break },
+                    _ = idle.changed() => break,
                     Some(reply) = replies.recv() => self.send(&[reply]).await?,
                     Some(pair) = async { Some(sound.as_mut()?.next_pair().await) } => {
                         self.send(&pair?.each_ref().map(Outgoing::Chunk)).await?;
@@ -160,19 +177,27 @@ impl<'a> Sender<'a> {
         }
     }
 
-    async fn start_sound(&mut self) -> io::Result<Sound<'a>> {
-        let (name, header, format) = match self.context.config.snapcast_codec {
-            SnapcastCodec::Flac => ("flac", audio::flac::header(), Format::Flac),
-            SnapcastCodec::Pcm => ("pcm", audio::wav_header(), Format::Wav),
+    /// The header restarts the client's decoder. libFLAC would otherwise fill the gap in the frame numbers with silence.
+    async fn start_sound(&mut self) -> io::Result<Sound> {
+        let format = match self.context.config.snapcast_codec {
+            SnapcastCodec::Flac => Format::Flac,
+            SnapcastCodec::Pcm => Format::Wav,
         };
         let sound = Sound {
             reader: self.context.audio.read(format)?,
             from_us: self.context.clock.now_us() - FIRST_CHUNK_AGE_US,
             first: None,
-            _attached: self.context.registry.attach(Some(self.id)),
         };
-        self.send(&[Outgoing::Codec { name, header: &header }]).await?;
+        self.send_header().await?;
         Ok(sound)
+    }
+
+    async fn send_header(&mut self) -> io::Result<()> {
+        let (name, header) = match self.context.config.snapcast_codec {
+            SnapcastCodec::Flac => ("flac", audio::flac::header()),
+            SnapcastCodec::Pcm => ("pcm", audio::wav_header()),
+        };
+        self.send(&[Outgoing::Codec { name, header: &header }]).await
     }
 
     async fn send(&mut self, messages: &[Outgoing<'_>]) -> io::Result<()> {
@@ -195,14 +220,13 @@ impl<'a> Sender<'a> {
     }
 }
 
-struct Sound<'a> {
+struct Sound {
     reader: Reader,
     from_us: i64,
     first: Option<Packet>,
-    _attached: Attached<'a>,
 }
 
-impl Sound<'_> {
+impl Sound {
     /// Writes are most of a client's cost, so each carries two chunks. Cancel safe.
     async fn next_pair(&mut self) -> io::Result<[Packet; 2]> {
         loop {

@@ -4,6 +4,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::*;
+use crate::input::IDLE_AFTER_BLOCKS;
 use crate::{SnapcastCodec, State};
 
 const CODEC: u16 = 1;
@@ -117,6 +118,8 @@ async fn a_client_is_silent_until_approved_and_keeps_its_settings_across_a_resta
     let rig = Rig::new(|config| config.snapcast = true);
     let mut client = Client::join(&rig, "den").await;
     assert_eq!(client.settings().await["muted"], true);
+    // The ESP32 client asks for the time only after this.
+    client.next(CODEC).await;
     client.assert_silent(&rig).await;
     assert_eq!(rig.attached(), 0);
     rig.change("DEN", Change::On(true));
@@ -150,7 +153,36 @@ async fn a_named_client_is_turned_on_once() {
     rig.change("den", Change::On(false));
     let mut client = Client::join(&rig, "den").await;
     assert_eq!(client.settings().await["muted"], true);
+    client.next(CODEC).await;
     client.assert_silent(&rig).await;
+}
+
+#[tokio::test]
+async fn a_long_silence_is_not_sent_and_the_sound_returns_with_a_new_header() {
+    let mut rig = open_to_all(SnapcastCodec::Pcm);
+    let mut client = Client::join(&rig, "den").await;
+    client.next(CHUNK).await;
+    rig.leave_real_time();
+    rig.signal.lock().expect("no panic").paused = true;
+    for _ in 0..IDLE_AFTER_BLOCKS - 10 {
+        rig.advance(1);
+        client.send(TIME, json!(1000)).await;
+        client.next(CHUNK).await;
+    }
+    rig.advance(20);
+    assert_eq!(client.settings().await["muted"], false);
+    client.assert_silent(&rig).await;
+    let mut late = Client::join(&rig, "attic").await;
+    late.next(CODEC).await;
+    late.assert_silent(&rig).await;
+    rig.until(|status| status.attached == 2).await;
+
+    rig.signal.lock().expect("no panic").paused = false;
+    rig.advance(4);
+    for client in [&mut client, &mut late] {
+        client.next(CODEC).await;
+        while client.next(CHUNK).await.1[12..].iter().all(|byte| *byte == 0) {}
+    }
 }
 
 #[tokio::test]
