@@ -25,6 +25,16 @@ bench_bridge() {
     "$venv/bin/python" scripts/bench.d/bridge.py --card "$out/card.so" --bin "$bin" ${runs:+"--runs=$runs"} "$@"
 }
 
+benchmark outputs "how far apart two players start, and how soon play is heard after a long pause: PulseAudio, PipeWire and the virtual card" --pauses 0
+bench_outputs() {
+    install libasound2-plugins pulseaudio-utils
+    unpack_server pipewire-pulse pipewire-bin pipewire-pulse
+    unpack_server wireplumber
+    unpack_server pulseaudio
+    programs
+    run_python outputs "$@"
+}
+
 benchmark players "a player's time to first sound, CPU and memory; beside Snapcast and mpv" --secs 1
 bench_players() {
     need_snapcast
