@@ -155,6 +155,15 @@ impl Listener {
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
     ) -> Result<Self, Failure> {
+        Self::start_with_output(config, nodes, false)
+    }
+
+    /// As [`Self::start_with_directory`]. If it `waits`, an output that is not there yet is no error.
+    pub(crate) fn start_with_output(
+        config: ListenerConfig,
+        nodes: Arc<NodeDirectory>,
+        waits: bool,
+    ) -> Result<Self, Failure> {
         let world = config.dialer.world().clone();
         let (reporter, news) = Reporter::new();
         let room: Arc<ArcSwapOption<Room>> = Arc::default();
@@ -186,7 +195,8 @@ impl Listener {
             reporter,
         });
         let inputs = PlayerInputs { room: room.clone(), clock: view.clone(), songs: songs.clone() };
-        let player = Player::start(&world, config.player, inputs)
+        let start_player = if waits { Player::start_or_wait } else { Player::start };
+        let player = start_player(&world, config.player, inputs)
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
         let mut tasks = JoinSet::new();
         tasks.spawn(songs.clone().run(wants));

@@ -14,6 +14,7 @@ mod positions;
 pub mod radio;
 mod regions;
 mod spoken;
+mod unreachable;
 mod viewer;
 mod wire;
 
@@ -71,6 +72,7 @@ pub struct Library {
     by_track: OrdSet<(TrackId, ItemId)>,
     by_uploader: OrdSet<(Author, ItemId)>,
     spoken: OrdSet<ItemId>,
+    unreachable: OrdSet<ItemId>,
     pub(crate) albums: albums::Albums,
     pub(crate) positions: Positions,
     /// How often a person's playlists and likes name an item. Those rebuild it when a snapshot is read.

@@ -42,7 +42,14 @@ impl SongCache {
         let due = |wish: &&WantedTrack| {
             asked_at.get(&wish.track).is_none_or(|at| at.elapsed() >= ASK_AGAIN)
         };
-        best.filter(due).map(|wish| FetchJob::Manifest(wish.track, Quality::Original)).collect()
+        let unchecked = wishes.iter().filter(|wish| {
+            !asked_at.contains_key(&wish.track)
+                && known.get(&wish.track).is_some_and(|known| may_be_outdated(&known.song))
+        });
+        best.chain(unchecked)
+            .filter(due)
+            .map(|wish| FetchJob::Manifest(wish.track, Quality::Original))
+            .collect()
     }
 
     /// For the report: the best rendition that this listener would fetch, kbit/s; 0: it fetches originals.
@@ -90,8 +97,12 @@ impl SongCache {
         let offers = self.limit.allowed(&renditions.iter().map(of).collect::<Vec<_>>());
         for rendition in renditions {
             let (quality, wire) = (Quality::from_wire(rendition.kbps), rendition.manifest);
-            let unchanged =
-                song.rendition(quality).is_some_and(|one| one.manifest.encode() == *wire);
+            let kept = song.rendition(quality).map(|one| one.manifest.encode());
+            let unchanged = kept.is_some_and(|kept| blake3::hash(&kept) == rendition.hash[..]);
+            if wire.is_empty() && !unchanged && quality != Quality::Original {
+                // It was transcoded again, so the plan has to ask for its manifest.
+                song.remove(quality);
+            }
             if wire.is_empty() || unchanged {
                 continue;
             }
@@ -109,6 +120,12 @@ impl SongCache {
         });
         Ok(())
     }
+}
+
+/// Earlier nodes began some MP3s too early, and their segments are still valid. A rendition's manifest does not say who made it.
+fn may_be_outdated(song: &LocalSong) -> bool {
+    let mp3 = song.rendition(Quality::Original).filter(|one| one.manifest.codec() == "mp3");
+    mp3.is_some_and(|one| !one.manifest.is_current() || song.renditions().len() > 1)
 }
 
 fn add_manifest(

@@ -87,6 +87,7 @@ impl Demux {
             source,
             tags,
             missing_frames,
+            frames,
             foreign,
             lacks_table,
             cut_page,
@@ -107,6 +108,7 @@ impl Demux {
         let (source, allowance) = Allowance::over(source);
         let stream = MediaSourceStream::new(source, MediaSourceStreamOptions::default());
         let mut demux = Self::open_stream(stream, allowance, tags, mp4)?;
+        demux.track.num_frames = frames.or(demux.track.num_frames);
         demux.tags.add_title(matroska.as_ref().and_then(|facts| facts.title()));
         Ok(Self { missing_frames, matroska, cut_page, miscounts, ..demux })
     }

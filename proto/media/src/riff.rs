@@ -38,6 +38,8 @@ pub(crate) struct Wave {
     pub(crate) tags: Vec<MetadataRevision>,
     /// Frames that its sizes promise and that are not there.
     pub(crate) missing_frames: u64,
+    /// Its length, if that is more than the header which the demuxer gets can state.
+    pub(crate) frames: Option<u64>,
     /// What it holds that is not played.
     pub(crate) foreign: Option<&'static str>,
 }
@@ -62,7 +64,9 @@ pub(crate) fn is_wave(head: &[u8; 12]) -> bool {
 /// Puts a WAV of `length` bytes right. Whatever is not one that can be is given back as it is.
 pub(crate) fn open(mut source: Source, length: u64) -> io::Result<Wave> {
     let chunks = walk(&mut source, length)?;
-    let as_it_is = |source| Ok(Wave { source, tags: Vec::new(), missing_frames: 0, foreign: None });
+    let as_it_is = |source| {
+        Ok(Wave { source, tags: Vec::new(), missing_frames: 0, frames: None, foreign: None })
+    };
     let (Some((first, stated)), true) = (chunks.data, chunks.format.len() >= 16) else {
         source.seek(SeekFrom::Start(0))?;
         return as_it_is(source);
@@ -76,7 +80,7 @@ pub(crate) fn open(mut source: Source, length: u64) -> io::Result<Wave> {
     tags.extend(chunks.info);
     if MPEG.contains(&format_tag) {
         let source = Part::of(source, first, stated.min(there));
-        return Ok(Wave { source, tags, missing_frames: 0, foreign: None });
+        return Ok(Wave { source, tags, missing_frames: 0, frames: None, foreign: None });
     }
     let held = stated.min(there) / frame * frame;
     let mut head = b"RIFF\0\0\0\0WAVEfmt ".to_vec();
@@ -91,6 +95,7 @@ pub(crate) fn open(mut source: Source, length: u64) -> io::Result<Wave> {
     Ok(Wave {
         source: Part::behind(head, source, first, held),
         tags,
+        frames: (held >= UNKNOWN).then_some(held / frame),
         foreign: foreign::in_wave(format_tag),
         missing_frames: stated.saturating_sub(there).div_ceil(frame),
     })

@@ -19,6 +19,8 @@ pub(crate) struct Unwrapped {
     pub(crate) tags: Vec<MetadataRevision>,
     /// Frames that sizes promise and that are not there.
     pub(crate) missing_frames: u64,
+    /// The length of a WAV of 4 GiB or more, which the demuxer does not learn.
+    pub(crate) frames: Option<u64>,
     /// What a WAV or AIFF holds that is not played.
     pub(crate) foreign: Option<&'static str>,
     /// What tells where the sound's packets are is missing.
@@ -49,6 +51,7 @@ pub(crate) fn unwrap(source: Source) -> io::Result<Unwrapped> {
         source,
         tags,
         missing_frames: 0,
+        frames: None,
         foreign: None,
         lacks_table: false,
         cut_page: ogg::Cut::default(),
@@ -56,9 +59,9 @@ pub(crate) fn unwrap(source: Source) -> io::Result<Unwrapped> {
         miscounts: false,
     };
     if riff::is_wave(&head) {
-        let Wave { source, tags, missing_frames, foreign } = riff::open(found.source, end)?;
+        let Wave { source, tags, missing_frames, frames, foreign } = riff::open(found.source, end)?;
         found.tags.extend(tags);
-        return Ok(Unwrapped { source, missing_frames, foreign, ..found });
+        return Ok(Unwrapped { source, missing_frames, frames, foreign, ..found });
     }
     if caf::is_caf(&head) {
         let Caf { source, tags, missing_frames, lacks_table } = caf::open(found.source, end)?;

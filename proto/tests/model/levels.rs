@@ -85,6 +85,7 @@ fn levels_of_folder_changes() {
             Some(Kind::ClearDropped(any())),
         ],
     );
+    check(op, 16, [Some(Kind::SetUnreachable(any()))]);
 }
 
 #[test]

@@ -39,6 +39,8 @@ const LEFTOVERS: [&str; 3] = ["lost+found", "host.tmp", system::FOLDER_LOCK];
 pub(super) struct State {
     /// As `jamd --music` takes them.
     pub music: Vec<OsString>,
+    /// The paths of the music folders of all runs.
+    pub used_folders: Vec<OsString>,
     pub subsonic: Option<Server>,
     /// The mDNS name, without `.local`.
     pub name: String,

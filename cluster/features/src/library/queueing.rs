@@ -121,7 +121,7 @@ impl Queueing {
                 Ok(()) => return Ok((self.changes.propose(op(queue)).await?, item)),
                 Err(error) => failure = Some(error),
             }
-            if failure.as_ref().is_some_and(is_temporary) {
+            if failure.as_ref().is_some_and(is_temporary) && !self.sources.is_passed_over(item) {
                 break;
             }
         }
@@ -339,7 +339,7 @@ fn explain_unplayable(state: &Shard, item: &Item, subject: &str) -> Result<(), R
     let why = match state.state_of(item) {
         ItemState::Copied | ItemState::Indexed => return Ok(()),
         ItemState::Offline => {
-            "its music folder or server is offline; choose another song, or try again when that is back"
+            "its music folder or server is offline, or its file can't be read now; choose another song, or try again when that is back"
         }
         ItemState::Missing => {
             "its file is missing or damaged; choose another song, or put the file back"
