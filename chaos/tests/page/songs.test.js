@@ -47,3 +47,34 @@ for (const [name, change, expected] of [
     assert.deepEqual(await play({ ...song, ...change }), [`http://home${expected}`]);
   });
 }
+
+/** The first segments that a page fetches when it joins a song over a link of `linkKbps`, as `QUALITY/INDEX`. */
+async function firstFetches(context, linkKbps, count) {
+  const length = 40;
+  const all = Array.from({ length }, (_, index) => ({ hash: 'h', first_frame: index * FRAMES, frames: FRAMES }));
+  const fetched = [];
+  let nowMs = 0;
+  context.mock.method(performance, 'now', () => nowMs);
+  const get = async (path) => {
+    const [quality, index] = path.split('/').slice(3);
+    const isManifest = index === 'manifest.json';
+    const bytes = isManifest
+      ? new TextEncoder().encode(JSON.stringify({ sample_rate: 48_000, frames: length * FRAMES, segments: all }))
+      : new Uint8Array(5 * 125 * quality);
+    if (!isManifest) fetched.push(`${quality}/${index}`);
+    nowMs += (8 * bytes.length) / linkKbps;
+    return { bytes: bytes.buffer, headers: new Headers() };
+  };
+  const song = { entry: 1, track: 'a', frames: length * FRAMES, sample_rate: 48_000, renditions: [24, 96] };
+  new Songs({ get }, () => {}).follow([{ from_ns: 0, position_ns: 1e9, playing: true, song }], 0);
+  await setImmediate();
+  return fetched.slice(0, count);
+}
+
+test('a slow link starts at the lowest quality, and improves once it has a buffer', async (context) => {
+  assert.deepEqual(await firstFetches(context, 150, 6), ['24/0', '24/1', '24/2', '24/3', '96/3', '96/4']);
+});
+
+test('a fast link starts at the best quality', async (context) => {
+  assert.deepEqual(await firstFetches(context, 1_000, 2), ['96/0', '96/1']);
+});

@@ -21,6 +21,10 @@ const RETRY_MS = { least: 50, lost: 250, refused: 2_000 };
 const OUTAGE_SHARE = 0.25;
 /** A smaller answer measures the round trip, and not the line. */
 const MEASURED_BYTES_MIN = 14_000;
+/** A manifest that takes longer is the first sign of a slow link. */
+const SLOW_MANIFEST_MS = 80;
+/** From a silence until so much is buffered, the link counts as so much slower. A segment then takes about a second. */
+const CATCH_UP = { ns: 15e9, share: 0.4 };
 const IMPORT_TIMEOUT_MS = 800;
 
 export class Songs {
@@ -37,6 +41,9 @@ export class Songs {
   /** Null until the browser was tried. @type {boolean | null} */
   #decodesOpus = null;
   #lineKbps = Infinity;
+  /** Until then, `#lineKbps` is a guess from small answers. */
+  #isMeasured = false;
+  #isCatchingUp = false;
   /** Null after a success. @type {number | null} */
   #failingSinceMs = null;
   /** @type {import('./cdn.js').Cdn | undefined} */
@@ -108,12 +115,15 @@ export class Songs {
 
   /** @param {Song} song */
   #choose(song) {
-    return choose(song, this.#decodesOpus === true, this.#lineKbps);
+    return choose(song, this.#decodesOpus === true, this.#lineKbps * (this.#isCatchingUp ? CATCH_UP.share : 1));
   }
 
   /** One fetch runs at a time, so that it has the whole line. What is urgent does not wait for it. */
   #fetchMore() {
     if (this.#decodesOpus === null) return;
+    const [due] = this.#wants;
+    const bufferedNs = due && !due.isHead ? this.heldUntil(due.song, due.fromNs) - due.fromNs : Infinity;
+    this.#isCatchingUp = bufferedNs <= (this.#isCatchingUp ? CATCH_UP.ns : 0);
     for (const { song, fromNs, toNs, isUrgent } of this.#wants) {
       if (this.#fetching.size >= (isUrgent ? 2 : 1)) continue;
       const heldNs = this.heldUntil(song, fromNs - BEFORE_NS);
@@ -128,22 +138,26 @@ export class Songs {
     const all = this.#renditions.get(song.track) ?? [];
     this.#renditions.set(song.track, all);
     const rendition = all.find((rendition) => rendition.path === path && rendition.isPcm === isPcm);
+    const beganMs = performance.now();
+    const kbpsOf = (/** @type {ArrayBuffer} */ bytes) => (8 * bytes.byteLength) / Math.max(1, performance.now() - beganMs);
     if (!rendition) {
       return this.#fetch(`${path}/manifest.json`, ({ bytes, headers }) => {
         const manifest = JSON.parse(new TextDecoder().decode(bytes));
         all.push(new Rendition(path, manifest, isPcm, (succeeds) => (succeeds ? this.#wake() : this.#giveUpOpus())));
         all[all.length - 1].headers = headers;
+        const isSlow = this.#isCatchingUp && performance.now() - beganMs > SLOW_MANIFEST_MS;
+        if (isSlow && this.#lineKbps === Infinity) this.#lineKbps = kbpsOf(bytes);
       });
     }
-    const [index, beganMs] = [rendition.firstMissing(ns), performance.now()];
+    const index = rendition.firstMissing(ns);
     const getPcm = () => this.#getPcm(song, rendition.pathOf(index));
     const get = rendition.headers.has('jam-cdn') ? () => this.#fromCdn(rendition, index) : isPcm ? getPcm : undefined;
     this.#fetch(rendition.pathOf(index), ({ bytes, headers }) => {
       rendition.held.set(index, bytes);
       this.receipt = headers.get('jam-receipt') ?? this.receipt;
       const isLast = index === rendition.manifest.segments.length - 1;
-      if (isLast || bytes.byteLength < MEASURED_BYTES_MIN) return;
-      this.#measure((8 * bytes.byteLength) / Math.max(1, performance.now() - beganMs));
+      if (!isLast && bytes.byteLength >= MEASURED_BYTES_MIN) this.#measure(kbpsOf(bytes));
+      else if (!this.#isMeasured) this.#lineKbps = Math.max(this.#lineKbps, kbpsOf(bytes));
     }, get).then((code) => {
       // The node has made this rendition anew.
       if (code === 'manifest_changed') this.#renditions.delete(song.track);
@@ -203,7 +217,8 @@ export class Songs {
 
   /** A slower line counts at once, and a faster one bit by bit. @param {number} kbps */
   #measure(kbps) {
-    this.#lineKbps = kbps < this.#lineKbps ? kbps : this.#lineKbps + (kbps - this.#lineKbps) / 4;
+    this.#lineKbps = kbps < this.#lineKbps || !this.#isMeasured ? kbps : this.#lineKbps + (kbps - this.#lineKbps) / 4;
+    this.#isMeasured = true;
   }
 
   /** The browser's decoder has failed, so the node decodes from now on. */
