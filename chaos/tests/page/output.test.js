@@ -15,7 +15,7 @@ const OTHERS = {
 };
 
 /** An output whose card drifts, and whose stamps jitter and are rounded down to the clock's step. */
-function device({ userAgent, outputLatency, resolutionMs = 0.02, ppm = 80, frames = 128 }) {
+function device({ userAgent, outputLatency, resolutionMs = 0.02, ppm = 80, frames = 128, distort = (stamp) => stamp }) {
   Object.defineProperty(globalThis, 'navigator', { value: { userAgent }, configurable: true });
   const renderedMs = (secs) => 7_000.3 + secs * 1e3 * (1 + ppm / 1e6);
   globalThis.AudioContext = class {
@@ -26,20 +26,21 @@ function device({ userAgent, outputLatency, resolutionMs = 0.02, ppm = 80, frame
     getOutputTimestamp() {
       const latencyMs = Object.values(WEBKIT).includes(userAgent) ? 0 : this.outputLatency * 1e3;
       const ms = renderedMs(this.currentTime) + latencyMs + 0.03 * Math.sin(this.currentTime * 1e3);
-      return { contextTime: this.currentTime, performanceTime: Math.floor(ms / resolutionMs) * resolutionMs };
+      return distort({ contextTime: this.currentTime, performanceTime: Math.floor(ms / resolutionMs) * resolutionMs });
     }
   };
   const ignore = () => {};
   const output = new Output(ignore, ignore, resolutionMs * 1e6);
   const { context, stamps } = output;
+  performance.now = () => renderedMs(context.currentTime);
   /** Plays for a while, after which the page must expect sound this long after it is rendered. */
-  const expectLatency = (secs, latencyMs) => {
+  const expectLatency = (secs, latencyMs, toleranceMs = 0.1 + resolutionMs) => {
     for (let turn = 0; turn < secs * 20; turn += 1) {
       context.currentTime += (Math.ceil(2_400 / frames) * frames) / 48_000;
       output.look();
     }
     const foundMs = stamps.localAt(context.currentTime * 1e9) / 1e6 - renderedMs(context.currentTime);
-    assert.ok(Math.abs(foundMs - latencyMs) < 0.1 + resolutionMs, `${foundMs} ms instead of ${latencyMs} ms`);
+    assert.ok(Math.abs(foundMs - latencyMs) < toleranceMs, `${foundMs} ms instead of ${latencyMs} ms`);
   };
   return { context, stamps, expectLatency };
 }
@@ -55,6 +56,35 @@ for (const [name, userAgent] of Object.entries({ ...WEBKIT, ...OTHERS })) {
 
 test('a WebKit that reports no latency gets the default', () => {
   for (const outputLatency of [undefined, 0]) device({ userAgent: WEBKIT.safari, outputLatency }).expectLatency(5, 40);
+});
+
+const WRONG_STAMPS = {
+  'run ahead, as in WebKitGTK 2.50': (it) => ({ ...it, performanceTime: it.performanceTime + 1e3 * it.contextTime }),
+  'are divided by the sample rate, as in Safari 16': (it) => ({ ...it, contextTime: it.contextTime / 48_000 }),
+  'are a second ahead': (it) => ({ ...it, performanceTime: it.performanceTime + 1e3 }),
+  'are a second behind': (it) => ({ ...it, performanceTime: it.performanceTime - 1e3 }),
+  'stay zero': () => ({ contextTime: 0, performanceTime: 0 }),
+  'are empty': () => ({}),
+  'are not numbers': () => ({ contextTime: NaN, performanceTime: NaN }),
+  'stand still': (it) => (it.contextTime < 1 ? it : { contextTime: 1, performanceTime: 8_000.3 }),
+  'jump every other second': (it) => ({ ...it, contextTime: it.contextTime + 5 * (Math.floor(it.contextTime) % 2) }),
+};
+for (const [name, distort] of Object.entries(WRONG_STAMPS)) {
+  test(`stamps that ${name} are not believed`, () => {
+    const { stamps, expectLatency } = device({ userAgent: WEBKIT.safari, outputLatency: 0.015, distort });
+    for (let secs = 0; secs < 30; secs += 3) expectLatency(3, 15, 1);
+    assert.ok(Math.abs(stamps.drift - 80e-6) < 20e-6, `a drift of ${stamps.drift}`);
+  });
+}
+
+test('a few wrong stamps do not cost the precision of the others', () => {
+  const distort = (it) => ({ ...it, performanceTime: it.contextTime % 1 < 0.15 ? 0 : it.performanceTime + 7 });
+  device({ userAgent: OTHERS.chrome, outputLatency: 0.015, distort }).expectLatency(5.5, 22);
+});
+
+test('WebKitGTK gets the latency of its buffer', () => {
+  const userAgent = 'Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/605.1.15 Version/60.5 Safari/605.1.15';
+  device({ userAgent, outputLatency: 0, distort: Object.values(WRONG_STAMPS)[0] }).expectLatency(5, 60, 1);
 });
 
 test('a clock with steps of 1 ms causes no false underrun and hides no real one', () => {

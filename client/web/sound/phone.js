@@ -1,10 +1,19 @@
 // What phones need so that a page keeps sounding with the mute switch on and the screen locked.
 // docs/internals/web-player.md says which of this could be tried.
 
-const isIos = /iPhone|iPad|Macintosh/.test(navigator.userAgent) && navigator.maxTouchPoints > 1;
+export const isIos = /iPhone|iPad|Macintosh/.test(navigator.userAgent) && navigator.maxTouchPoints > 1;
 export const isPhone = isIos || /Android/.test(navigator.userAgent);
 /** WebKit suspended Web Audio at the screen lock even in a `playback` session (bug 261554, reported during iOS 17). */
 const keepsWebAudio = Number((/Version\/(\d+)/.exec(navigator.userAgent) ?? / OS (\d+)_/.exec(navigator.userAgent))?.[1]) >= 18;
+
+const { audioSession } = /** @type {{audioSession?: {type: string}}} */ (navigator);
+/**
+ * In a `playback` session, WebKit sends the lock screen's buttons and the media keys to whatever started last, and prefers what still
+ * plays. A context takes them too, unless a script has suspended it, and never calls the page's handlers. So the element below must
+ * start after the context, and the context must be suspended while the element is paused.
+ */
+export const contextTakesCommands = !!audioSession;
+const usesElement = isPhone || contextTakesCommands;
 
 /** Phones give their lock screen, and time in the background, only to a page with a media element that plays. */
 const element = new Audio();
@@ -21,9 +30,11 @@ export function onInterruption(handler) {
 
 /** Where an output's sound has to go. Call it inside the tap. @param {AudioContext} context @returns {AudioNode} */
 export function route(context) {
-  const { audioSession } = /** @type {{audioSession?: {type: string}}} */ (navigator);
-  if (audioSession) audioSession.type = 'playback';
-  if (!isPhone) return context.destination;
+  if (!usesElement) return context.destination;
+  if (audioSession) {
+    audioSession.type = 'playback';
+    context.addEventListener('statechange', () => context.state === 'running' && !element.paused && keepAwake());
+  }
   // Without an audio session, iOS mutes Web Audio with the ringer, and stops it when the screen locks.
   const stream = isIos && !(audioSession && keepsWebAudio) ? context.createMediaStreamDestination() : null;
   if (stream) element.srcObject = stream.stream;
@@ -37,7 +48,7 @@ export function route(context) {
 export function keepAwake() {
   isWanted = true;
   // It is refused outside a tap; the next tap comes here again.
-  if (isPhone) element.play().catch(() => {});
+  if (usesElement) element.play().catch(() => {});
 }
 
 /** The page sounds no more. */

@@ -4,7 +4,7 @@ import { CLICK_SPANS, clicks } from './clicks.js';
 import { sharedAt } from './filter.js';
 import { Gate } from './gate.js';
 import { Output } from './output.js';
-import { keepAwake, release, route } from './phone.js';
+import { contextTakesCommands, keepAwake, onInterruption, release, route } from './phone.js';
 import { Scheduler } from './scheduler.js';
 import { Songs } from './songs.js';
 import { interruptedNs, lengthOf, positionAt, sounding, spanAt } from './timeline.js';
@@ -28,6 +28,8 @@ const WORK_NS = 15e6;
 const SLEEP_MS = 1_000;
 /** An output that has not run for so long waits for a tap. */
 const BLOCKED_MS = 1_000;
+/** What a suspended output is given to start again. Not measured on a phone. */
+const RESUME_NS = 200e6;
 
 const localNs = () => performance.now() * 1e6;
 
@@ -50,8 +52,9 @@ export class Player {
   /** @type {{ns: number, atMs: number}[]} */
   #needs = [];
   #counts = { changes: 0, silences: 0, silent_ns: 0 };
-  /** The output's steps while it settled, before it first sounded. @type {number | null} */
+  /** The output's steps at the last turn. Null while it settles, before it first sounds. @type {number | null} */
   #stepsBefore = null;
+  #underruns = 0;
   #lookedNs = 0;
   #wasInterrupted = false;
   #wasSilent = false;
@@ -73,27 +76,47 @@ export class Player {
   constructor(clock, nodes) {
     this.#clock = clock;
     this.#songs = new Songs(nodes, () => this.turn());
-    document.addEventListener('visibilitychange', () => this.#sound?.output.resume());
+    document.addEventListener('visibilitychange', () => {
+      if (!document.hidden && !this.isSuspended) this.#sound?.output.resume();
+    });
+    onInterruption((isInterrupted) => (isInterrupted ? this.#suspend() : this.wake()));
     this.turn();
   }
 
   /** Turns the sound on, or wakes it after a call. Call it inside a tap, before anything is awaited. */
   listen() {
-    if (this.#sound) {
-      keepAwake();
-      this.#sound.output.resume();
-      return;
-    }
-    const output = new Output(route, () => this.turn(), this.#clock.resolutionNs);
-    output.setVolume(this.#gain);
-    this.#sound = { output, scheduler: new Scheduler(output) };
-    [this.state, this.#stepsBefore, this.#plannedMs, this.#ranMs] = ['joining', null, -Infinity, performance.now()];
+    // Whatever has stopped a context, a new one cures it. But on iOS, one that is made outside a tap stays silent.
+    const isTap = navigator.userActivation?.isActive ?? true;
+    const hasFailed = this.state === 'blocked' || this.#sound?.output.needsReplacement;
+    if (this.#sound && !(hasFailed && isTap)) return this.wake();
+    this.#openOutput(false);
+    this.#tuneIn();
+  }
+
+  /** Whether `release` or an interruption has stopped the output. */
+  get isSuspended() {
+    return this.#sound?.output.isSuspended ?? false;
+  }
+
+  /** Starts again what `release` or an interruption has stopped. */
+  wake() {
+    if (!this.#sound) return;
+    if (this.isSuspended) this.#tuneIn();
+    this.#sound.output.resume();
+    keepAwake();
+  }
+
+  /** Shows the system that this device has paused, so that its buttons send Play. */
+  release() {
+    release();
+    this.#suspend();
   }
 
   /** Makes this device a remote only. */
   stopListening() {
     this.#sound?.output.close();
     this.#sound = null;
+    this.#underruns = 0;
     this.#songs.follow([], 0);
     release();
     this.turn();
@@ -149,6 +172,8 @@ export class Player {
     if (nowNs !== null && line && sound?.output.runs) {
       const expectedNs = line.originNs + sound.output.earliest() * line.stepNs - nowNs + this.#clock.roundTripNs / 2 + WORK_NS;
       need = Math.round(Math.max(expectedNs, ...this.#needs.map((need) => need.ns)));
+    } else if (this.isSuspended && !this.#spans.at(-1)?.playing) {
+      need = Math.round(RESUME_NS + this.#clock.roundTripNs / 2 + WORK_NS);
     }
     const boundNs = this.boundNs();
     return {
@@ -159,10 +184,32 @@ export class Player {
       bound_ns: boundNs === null ? null : Math.ceil(boundNs),
       need_ns: need,
       buffer_ms: nowNs === null ? 0 : Math.floor(this.#heldNs(nowNs) / 1e6),
-      underruns: sound && this.#stepsBefore !== null ? sound.output.stamps.steps - this.#stepsBefore : 0,
+      underruns: this.#underruns,
       kbps: this.state === 'playing' ? this.#songs.kbps : null,
       receipt: sound ? this.#songs.receipt : '',
     };
+  }
+
+  /** @param {boolean} isReplacement */
+  #openOutput(isReplacement) {
+    this.#sound?.output.close();
+    const output = new Output(route, () => this.turn(), this.#clock.resolutionNs, isReplacement);
+    output.setVolume(this.#gain);
+    this.#sound = { output, scheduler: new Scheduler(output) };
+    this.#stepsBefore = null;
+  }
+
+  #tuneIn() {
+    this.state = 'joining';
+    this.#stepsBefore = null;
+    this.#plannedMs = -Infinity;
+    this.#ranMs = performance.now();
+  }
+
+  #suspend() {
+    if (!contextTakesCommands) return;
+    this.#sound?.output.suspend();
+    this.turn();
   }
 
   #tellHeard() {
@@ -191,15 +238,19 @@ export class Player {
       this.state = 'remote';
       return false;
     }
+    if (this.#sound.output.needsReplacement && !this.isSuspended) this.#openOutput(true);
     const { output, scheduler } = this.#sound;
     if (nowNs !== null && performance.now() - this.#plannedMs >= PLAN_MS) {
       this.#plannedMs = performance.now();
       this.#songs.follow(this.#spans, nowNs);
     }
-    if (output.runs) {
-      this.#ranMs = performance.now();
-      output.look();
+    if (output.isSuspended) {
+      scheduler.silence();
+      this.#setState(this.#spans.some((span) => span.song) ? 'paused' : 'ended', nowNs);
+      return false;
     }
+    output.look();
+    if (output.runs) this.#ranMs = performance.now();
     const line = this.#line();
     if (!output.runs || !line || nowNs === null) {
       scheduler.silence();
@@ -219,7 +270,8 @@ export class Player {
     }
     if (this.#stepsBefore !== null) this.#countInterruption(spans, nowNs);
     this.#judge(spanAt(spans, line.originNs + earliest * line.stepNs), scheduler.soundsAt(earliest), nowNs);
-    if (this.state === 'playing') this.#stepsBefore ??= output.stamps.steps;
+    this.#underruns += output.stamps.steps - (this.#stepsBefore ?? output.stamps.steps);
+    if (this.state === 'playing' || this.#stepsBefore !== null) this.#stepsBefore = output.stamps.steps;
     return hasMore;
   }
 

@@ -235,7 +235,8 @@ export class Speaker {
 
   /** Most browsers let a page sound once it has had any tap. @param {SpeakerRow} own */
   #getReady(own) {
-    if (!this.#isOn && navigator.userActivation?.hasBeenActive) this.#player.listen();
+    const isSilent = !this.#isOn || this.#player.isSuspended;
+    if (isSilent && navigator.userActivation?.hasBeenActive) this.#player.listen();
     if (own.asked_room !== own.room) this.#events.onRoom(own.asked_room);
   }
 

@@ -7,6 +7,8 @@
 const STAMPS_MAX = 400;
 /** Crystals are within 100 ppm. Until the stamps say more than that, the rate stays near what was known. */
 const RATE_SIGMA = 70e-6;
+/** What good stamps scatter by. */
+const FIRST_NOISE_NS = 20e3;
 /** A stamp is off the line if it is farther from it than this, and than so many times the usual distance. */
 const OFF_NS = 250e3;
 const OFF_NOISES = 5;
@@ -30,7 +32,7 @@ export class StampLine {
   /** By how much the page's clock runs faster than the output's. */
   drift = 0;
   /** The mean distance of a stamp from the line. */
-  noiseNs = 20e3;
+  noiseNs = FIRST_NOISE_NS;
   /** How often the stamps have stepped. */
   steps = 0;
   #resolutionNs;
@@ -73,6 +75,13 @@ export class StampLine {
   clear() {
     this.steps += this.#centre ? 1 : 0;
     [this.#stamps, this.#doubted, this.#centre, this.#knownDrift] = [[], [], null, this.drift];
+  }
+
+  /** The stamps were wrong, and so is all that was learnt from them. The parameters are what to assume instead. */
+  forget(drift = 0, noiseNs = FIRST_NOISE_NS) {
+    this.drift = drift;
+    this.noiseNs = noiseNs;
+    this.clear();
   }
 
   /** When a place on the output's clock sounds. Null before the first stamp. @param {number} outputNs */

@@ -1,6 +1,5 @@
 // The current song in the tab's title and on the lock screen, and the buttons there and on a headset.
 
-import { keepAwake, release } from '../sound/phone.js';
 import { attempt } from '../ui/overlays.js';
 import { changed, changes, events, player } from './app.js';
 import { control } from './commands.js';
@@ -21,7 +20,7 @@ export async function pauseForMe() {
     sound.isInterrupted = true;
   }
   // While the element plays, the system ignores `playbackState`, and its button sends another pause.
-  release();
+  player.release();
 }
 
 function resume() {
@@ -43,9 +42,9 @@ export function startLockScreen() {
     const title = [song?.title, (!decks.local && visit.state?.name) || 'Jam'].filter(Boolean).join(' · ');
     if (document.title !== title) document.title = title;
     if (isNewState([isHere, sounds, isPlaying]) && isHere) {
-      if (sounds) keepAwake();
+      if (sounds) player.wake();
       // In a jam the page stays awake, since somebody else may resume.
-      else if (!isPlaying && !isShared) release();
+      else if (!isPlaying && !isShared) player.release();
     }
     const session = navigator.mediaSession;
     if (!session) return;

@@ -1,18 +1,18 @@
 // This device's own sound: volume, mute, speaker delay, and its part among an account's speakers.
 
 import { keep, recall } from '../kept.js';
-import { isWebKit } from '../sound/output.js';
+import { isAppleWebKit } from '../sound/output.js';
 import { onInterruption } from '../sound/phone.js';
 import { changed, player } from './app.js';
 import { visit } from './visit.js';
 
 /** No speaker is later, and none is much earlier than its browser says. */
 const TRIM_MS = { min: -200, max: 1_000 };
-/** WebKit reports a latency that is about this much too short (sendspin-js, pull request 171). Not measured here. */
+/** Safari reports a latency that is about this much too short (sendspin-js, pull request 171). Not measured here. */
 const WEBKIT_TRIM_MS = 100;
 
 class Sound {
-  trimMs = Number(recall('trim') ?? (isWebKit() ? WEBKIT_TRIM_MS : 0)) || 0;
+  trimMs = Number(recall('trim') ?? (isAppleWebKit() ? WEBKIT_TRIM_MS : 0)) || 0;
   volume = Number(recall('volume') ?? 100);
   isMuted = false;
   /** An interruption has muted this device, so its end unmutes it. */
