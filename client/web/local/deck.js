@@ -3,6 +3,8 @@
 import { keep, recall } from '../kept.js';
 import { needsToken } from '../net/failure.js';
 import { downloadOf, removeFiles } from '../offline/store.js';
+import { isIos } from '../sound/phone.js';
+import { Watchdog } from '../sound/watchdog.js';
 import { changed, events, offline, player } from '../state/app.js';
 import { decks } from '../state/deck.js';
 import { sound } from '../state/sound.js';
@@ -22,6 +24,8 @@ const RESTART_AFTER_MS = 3_000;
 const RETRY_MS = 2_000;
 /** A stream that is needed and brings nothing for so long is opened again, perhaps at another node. */
 const STALL_MS = 10_000;
+/** An element that has data and says that it plays, but stands still for so long, is frozen. AirPlay takes seconds to start. */
+const FROZEN_MS = 4_000;
 const NO_LIST = { id: '', title: '' };
 
 /** One element plays every song, since Safari gives the permission of a tap to an element. */
@@ -49,6 +53,9 @@ class LocalDeck {
   #isOpening = false;
   #isConverted = false;
   #progressMs = 0;
+  #watchdog = new Watchdog();
+  /** Whether the element has frozen, and has not advanced since. */
+  #isFrozen = false;
 
   constructor() {
     audio.ontimeupdate = () => this.#advance();
@@ -139,7 +146,8 @@ class LocalDeck {
     const hearing = this.#hearing;
     this.isPlaying = true;
     this.unlock();
-    if (this.#source) this.#resume();
+    if (this.#source && this.#isFrozen) this.#attach(this.#source);
+    else if (this.#source) this.#resume();
     else if (!this.#isOpening) this.#open();
     changed();
     const movedMs = await hearing?.movedElsewhere();
@@ -248,6 +256,7 @@ class LocalDeck {
   #attach(source) {
     [this.#source, this.#isOpening, this.queue.current.isEpisode] = [source, false, source.isEpisode];
     this.#hearing ??= new Hearing(this.queue.current, source.startMs);
+    this.#watchdog = new Watchdog();
     audio.src = source.url;
     if (this.isPlaying) this.#resume();
     changed();
@@ -261,7 +270,9 @@ class LocalDeck {
   }
 
   #adjust() {
-    [audio.volume, audio.muted] = [(sound.volume / 100) ** 3, sound.isMuted];
+    // On iOS the slider is hidden, and the device's buttons set the volume.
+    audio.volume = isIos ? 1 : (sound.volume / 100) ** 3;
+    audio.muted = sound.isMuted;
     // Browsers keep the pitch by default.
     if (audio.playbackRate !== this.rate) audio.playbackRate = audio.defaultPlaybackRate = this.rate;
   }
@@ -277,7 +288,25 @@ class LocalDeck {
     if (this.song && Number.isFinite(audio.duration)) this.song.length_ms ||= Math.round(audio.duration * 1000);
     if (!this.isBuffering) this.#progressMs = performance.now();
     else if (performance.now() - this.#progressMs > STALL_MS) this.#recover();
+    this.#checkClock();
     if (this.#source && this.#ahead.item !== this.queue.following) this.#openAhead(this.queue.following);
+  }
+
+  /** Loads a frozen element again. If that does not help, it pauses, and Play loads it inside a tap. */
+  #checkClock() {
+    if (!this.#source || audio.paused || audio.seeking || audio.readyState < audio.HAVE_FUTURE_DATA) {
+      this.#watchdog = new Watchdog();
+      return;
+    }
+    if (this.#watchdog.read(audio.currentTime, performance.now())) this.#isFrozen = false;
+    if (!this.#watchdog.isFrozenFor(FROZEN_MS)) return;
+    if (this.#isFrozen) {
+      this.pause();
+      toast('The sound has stopped. Press Play to continue.');
+    } else {
+      this.#isFrozen = true;
+      this.#attach(this.#source);
+    }
   }
 
   /** @param {Item | undefined} item */

@@ -1,5 +1,6 @@
 // The one player: a bar on a desktop, a mini-player on a phone, and the full screen on both.
 
+import { isIos } from '../../sound/phone.js';
 import { changed, events, watch } from '../../state/app.js';
 import { control } from '../../state/commands.js';
 import { deck, decks } from '../../state/deck.js';
@@ -161,6 +162,8 @@ function output() {
   const volume = h('input', { id: 'volume', type: 'range', ariaLabel: 'Volume' });
   volume.oninput = () => set(volume.valueAsNumber, false);
   watch(undefined, () => {
+    // iOS ignores the volume of a media element.
+    volume.hidden = isIos && !!decks.local;
     if (!volume.matches(':active')) volume.value = `${level().volume}`;
   });
   const mute = live(
