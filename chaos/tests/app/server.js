@@ -108,6 +108,11 @@ export class Server {
     return promisify(execFile)(`${programs}/jam`, words, { env: this.#env });
   }
 
+  /** For a command that runs until it is killed. It inherits the environment, which may name a sound server. */
+  spawnJam(...words) {
+    return spawn(`${programs}/jam`, words, { env: { ...process.env, ...this.#env }, stdio: 'ignore' });
+  }
+
   /** Runs `jam`, and returns its last line. */
   jam(...words) {
     const output = execFileSync(`${programs}/jam`, ['--json', ...words], {
