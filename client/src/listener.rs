@@ -23,6 +23,7 @@ pub(crate) mod positions;
 pub(crate) mod reaction;
 mod retry;
 pub mod speaker;
+mod wanted;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -37,7 +38,7 @@ use jam_proto::event::Entry;
 use jam_proto::ids::{RoomCode, device_label};
 use jam_proto::quality::Quality;
 use jam_proto::room::Room;
-use jam_proto::time::{Flicks, SharedTime};
+use jam_proto::time::SharedTime;
 use jam_proto::wire::v1 as wire;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -49,6 +50,7 @@ use crate::audio::{
 use crate::error::Failure;
 use crate::listener::clock::{Clock, ClockConfig, Commits};
 use crate::listener::follow::{FollowConfig, Followed, Follower, Way};
+use crate::listener::wanted::wanted_tracks;
 use crate::net::connection::Dialer;
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::{News, Reporter};
@@ -61,8 +63,6 @@ use crate::songs::quality::QualityLimit;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The poll interval while a song is playing and nothing is awaited.
 const CALM_POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// How many songs are fetched ahead, including the current one.
-const SONGS_AHEAD: usize = 4;
 
 /// The settings of a listener.
 pub struct ListenerConfig {
@@ -322,19 +322,7 @@ impl Listener {
     }
 
     fn update_wanted(&self, room: &Room, now: SharedTime) {
-        let mut tracks: Vec<WantedTrack> = Vec::with_capacity(SONGS_AHEAD);
-        let sounding = room.at(now);
-        let following = room.next_after(now, SONGS_AHEAD).into_iter().map(|(_, entry)| entry);
-        let current = sounding.entry.as_ref().map(|current| current.id);
-        for entry in sounding.entry.clone().into_iter().chain(following).take(SONGS_AHEAD) {
-            let position = if current == Some(entry.id) { sounding.position } else { Flicks(0) };
-            let frames = entry.frames;
-            let rate = entry.sample_rate;
-            let frame = u64::try_from(position.as_frames(rate)).unwrap_or(0).min(frames);
-            if tracks.iter().all(|wanted| wanted.track != entry.track) {
-                tracks.push(WantedTrack { track: entry.track, frame, frames, rate });
-            }
-        }
+        let tracks = wanted_tracks(room, now);
         self.wanted.send_if_modified(|old| {
             let changed = *old != tracks;
             *old = tracks;

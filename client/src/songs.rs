@@ -26,6 +26,7 @@ pub(crate) mod steady;
 mod throughput;
 pub(crate) mod track_source;
 pub(crate) mod upload;
+mod window;
 
 use std::io::{self, Read};
 use std::path::Path;

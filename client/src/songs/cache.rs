@@ -6,7 +6,7 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -21,9 +21,10 @@ use super::disk::DiskCache;
 use super::downloads::Downloads;
 use super::fetch::{FetchError, Fetcher};
 use super::local::LocalSongs;
-use super::plan::{FetchJob, TrackState, WantedTrack, before_awaited_rendition, plan};
+use super::plan::{FetchJob, TrackState, WantedTrack, before_awaited_rendition, plan_with_window};
 use super::quality::{BitrateSelector, QualityLimit};
 use super::track_source::{SegmentReader, TrackSource};
+use super::window::Window;
 use crate::audio::{SampleSource, SongSource};
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::Reporter;
@@ -32,6 +33,8 @@ use crate::net::news::Reporter;
 pub(super) const ASK_AGAIN: Duration = Duration::from_secs(10);
 /// While less is ahead than this, only what sounds next is fetched, and nothing better than the line carries: seconds.
 pub(super) const THIN_S: f64 = 3.0;
+/// What is fetched ahead while the disk takes nothing: a minute and a half of a CD.
+const MEMORY_BYTES_MAX: u64 = 16 << 20;
 
 /// The songs that are here, and the task that makes them so.
 pub struct SongCache {
@@ -45,6 +48,12 @@ pub struct SongCache {
     pub(super) selector: Mutex<BitrateSelector>,
     /// It was told that segments can't be written. They are kept in memory then, and once is enough.
     pub(super) told_unwritable: AtomicBool,
+    /// The last segment could not be written.
+    is_unwritable: AtomicBool,
+    /// That of the latest plan.
+    pub(super) window: ArcSwap<Window>,
+    /// Held while a file is written, so that two never count on the same free space.
+    writing: Arc<Mutex<()>>,
 }
 
 /// What a fetch brought.
@@ -89,6 +98,9 @@ impl SongCache {
             known: ArcSwap::default(),
             selector: Mutex::default(),
             told_unwritable: AtomicBool::new(false),
+            is_unwritable: AtomicBool::new(false),
+            window: ArcSwap::default(),
+            writing: Arc::default(),
         })
     }
 
@@ -149,7 +161,10 @@ impl SongCache {
                 0 => selector.choose(offers, ahead_s),
                 _ => selector.fitting(offers, ahead_s),
             };
-            choices.extend(quality.map(|quality| (wish.track, quality)));
+            // A song that is repeated is wanted twice.
+            if let Some(quality) = quality {
+                choices.entry(wish.track).or_insert(quality);
+            }
         }
         choices
     }
@@ -177,7 +192,13 @@ impl SongCache {
         let known = self.known.load();
         let quality = |track: &TrackId| choices.get(track).copied().unwrap_or(Quality::Original);
         let wishes = before_awaited_rendition(wishes, &known, choices);
-        plan(wishes, &known, running, quality, self.segments.disk.bytes_max() / 2)
+        let mut bytes_max = self.segments.disk.kept_bytes_max();
+        if self.is_unwritable.load(Ordering::Relaxed) {
+            bytes_max = bytes_max.min(MEMORY_BYTES_MAX);
+        }
+        let (jobs, window) = plan_with_window(wishes, &known, running, quality, bytes_max);
+        self.window.store(Arc::new(window));
+        jobs
     }
 
     /// What is not wanted any more may be evicted, so it is not promised either. What is new is looked for on the disk.
@@ -226,32 +247,42 @@ impl SongCache {
             return Ok(Brought::Segment);
         }
         let bytes = self.fetcher.segment(track, &rendition, index).await?;
-        let (disk, keep) = (self.segments.disk.clone(), self.kept());
-        let stored = self.on_disk(move || {
-            let stored = disk.store(&hash, &bytes);
-            Ok((stored.and_then(|()| disk.tidy(&keep)), bytes))
-        });
-        match stored.await {
-            Ok((Ok(()), _)) => rendition.set_ready(index, true),
-            Ok((Err(error), bytes)) => {
-                rendition.hold(index, bytes);
-                self.tell_unwritable(&error);
-            }
-            Err(_) => return Err(FetchError::Passing),
+        let bytes = Arc::new(bytes);
+        let written = bytes.clone();
+        let stored = self.write(bytes.len(), move |disk| disk.store(&hash, &written)).await;
+        self.is_unwritable.store(stored.is_err(), Ordering::Relaxed);
+        if stored.inspect_err(|error| self.tell_unwritable(error)).unwrap_or(false) {
+            rendition.set_ready(index, true);
+        } else {
+            release_outside(&self.window.load(), &self.known.load());
+            rendition.hold(index, Arc::unwrap_or_clone(bytes));
         }
         Ok(Brought::Segment)
     }
 
-    /// Segments that must not be evicted.
-    fn kept(&self) -> BTreeSet<[u8; 32]> {
-        let known = self.known.load();
-        let all = known.values().flat_map(|known| known.song.renditions().to_vec());
-        all.flat_map(|rendition| {
-            let ready = rendition.manifest.segments().iter().enumerate();
-            let ready = ready.filter(|(index, _)| rendition.is_ready(*index));
-            ready.map(|(_, segment)| segment.hash).collect::<Vec<_>>()
-        })
-        .collect()
+    /// Writes a file of so many bytes, after evicting what lies outside the window if need be. False: it would exceed the limit.
+    pub(super) async fn write(
+        &self,
+        bytes: usize,
+        write: impl FnOnce(&DiskCache) -> io::Result<()> + Send + 'static,
+    ) -> io::Result<bool> {
+        let writing = self.writing.clone();
+        let disk = self.segments.disk.clone();
+        let window = self.window.load_full();
+        let known = self.known.load_full();
+        let work = move || {
+            let _turn = writing.lock().unwrap_or_else(PoisonError::into_inner);
+            let keep = || {
+                release_outside(&window, &known);
+                window.hashes()
+            };
+            let fits = disk.make_room(bytes as u64, keep)?;
+            if fits {
+                write(&disk)?;
+            }
+            Ok(fits)
+        };
+        self.on_disk(work).await
     }
 
     pub(super) async fn on_disk<T: Send + 'static>(
@@ -264,4 +295,8 @@ impl SongCache {
     pub(super) fn selector(&self) -> std::sync::MutexGuard<'_, BitrateSelector> {
         self.selector.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn release_outside(window: &Window, known: &BTreeMap<TrackId, TrackState>) {
+    known.values().for_each(|known| window.release_others(&known.song));
 }

@@ -26,6 +26,8 @@ pub struct DiskCache {
     world: World,
     folder: PathBuf,
     bytes_max: u64,
+    /// What the folder held at the last look, and what this process has written since.
+    listed: Arc<AtomicU64>,
     written: Arc<AtomicU64>,
 }
 
@@ -36,9 +38,15 @@ impl DiskCache {
     /// Those of the disk.
     pub fn open(world: &World, folder: PathBuf, bytes_max: u64) -> io::Result<Self> {
         world.disk.make_folder(&folder)?;
-        let cache = Self { world: world.clone(), folder, bytes_max, written: Arc::default() };
+        let cache = Self {
+            world: world.clone(),
+            folder,
+            bytes_max,
+            listed: Arc::default(),
+            written: Arc::default(),
+        };
         cache.drop_old_parts()?;
-        cache.evict(&BTreeSet::new())?;
+        cache.evict(&BTreeSet::new(), bytes_max)?;
         Ok(cache)
     }
 
@@ -109,20 +117,55 @@ impl DiskCache {
     /// # Errors
     /// Those of the disk.
     pub fn tidy(&self, keep: &BTreeSet<[u8; 32]>) -> io::Result<()> {
-        if self.written.load(Ordering::Relaxed) < LOOK_EVERY_BYTES.min(self.bytes_max / 8) {
+        if self.written.load(Ordering::Relaxed) < self.slack_bytes() {
             return Ok(());
         }
-        self.evict(keep)
+        self.evict(keep, self.bytes_max)
     }
 
-    fn evict(&self, keep: &BTreeSet<[u8; 32]>) -> io::Result<()> {
+    /// How many bytes may be protected from eviction. The rest of the limit fills up between two evictions.
+    pub(super) fn kept_bytes_max(&self) -> u64 {
+        self.bytes_max - self.slack_bytes()
+    }
+
+    fn slack_bytes(&self) -> u64 {
+        LOOK_EVERY_BYTES.min(self.bytes_max / 8)
+    }
+
+    /// Evicts what a file of so many bytes needs, and returns whether it fits then. `keep` is called only before an eviction.
+    /// The caller must write one file at a time. Blocks.
+    pub(super) fn make_room(
+        &self,
+        bytes: u64,
+        keep: impl FnOnce() -> BTreeSet<[u8; 32]>,
+    ) -> io::Result<bool> {
+        let written = || self.written.load(Ordering::Relaxed);
+        let fits = || self.listed.load(Ordering::Relaxed) + written() + bytes <= self.bytes_max;
+        // Other processes may write to the folder too.
+        if written() >= self.slack_bytes() {
+            self.list()?;
+        }
+        if !fits() {
+            self.evict(&keep(), self.kept_bytes_max().saturating_sub(bytes))?;
+        }
+        Ok(fits())
+    }
+
+    /// What is in the folder. Notes its size.
+    fn list(&self) -> io::Result<Vec<(String, Meta)>> {
+        let files = self.files()?;
+        self.listed.store(files.iter().map(|(_, meta)| meta.len).sum(), Ordering::Relaxed);
         self.written.store(0, Ordering::Relaxed);
+        Ok(files)
+    }
+
+    fn evict(&self, keep: &BTreeSet<[u8; 32]>, bytes_max: u64) -> io::Result<()> {
         let kept: BTreeSet<String> = keep.iter().map(name).collect();
-        let mut files = self.files()?;
+        let mut files = self.list()?;
         files.sort_by_key(|(_, meta)| (meta.modified, meta.len));
         let mut bytes: u64 = files.iter().map(|(_, meta)| meta.len).sum();
         for (name, meta) in files {
-            if bytes <= self.bytes_max {
+            if bytes <= bytes_max {
                 break;
             }
             if !name.ends_with(PART) && !kept.contains(&name) {
@@ -130,6 +173,7 @@ impl DiskCache {
                 bytes -= meta.len;
             }
         }
+        self.listed.store(bytes, Ordering::Relaxed);
         Ok(())
     }
 
@@ -247,5 +291,21 @@ mod tests {
         let left: Vec<bool> =
             hashes.iter().map(|hash| cache.load(hash).expect("readable").is_some()).collect();
         assert_eq!(left, [true, false, true]);
+    }
+
+    #[test]
+    fn room_is_made_before_a_write_and_a_smaller_limit_holds_from_the_start() {
+        let (_folder, cache) = cache(100);
+        let held = || cache.files().expect("listed").iter().map(|(_, meta)| meta.len).sum::<u64>();
+        let kept = store(&cache, &[0; 30]);
+        for byte in 1..20 {
+            assert!(cache.make_room(30, || BTreeSet::from([kept])).expect("evicts"));
+            store(&cache, &[byte; 30]);
+            assert!(held() <= 100, "{}", held());
+        }
+        assert!(!cache.make_room(71, || BTreeSet::from([kept])).expect("evicts"));
+        assert!(cache.load(&kept).expect("readable").is_some());
+        DiskCache::open(&cache.world, cache.folder.clone(), 29).expect("opens");
+        assert_eq!(held(), 0);
     }
 }

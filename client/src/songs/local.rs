@@ -131,9 +131,6 @@ impl LocalSong {
     }
 }
 
-/// Segments in memory at most: about half a minute of a large one.
-const HELD_MAX: usize = 16;
-
 impl LocalRendition {
     /// Which segment holds a frame of the song.
     pub fn segment_at(&self, frame: u64) -> Option<usize> {
@@ -183,16 +180,18 @@ impl LocalRendition {
         }
     }
 
-    /// Keeps a segment in memory: there is no other place for it. The earliest one goes if there are too many.
+    /// Keeps a segment in memory until it is released: there is no other place for it.
     pub fn hold(&self, index: usize, bytes: Vec<u8>) {
         let mut held = self.lock_held();
         held.insert(index, bytes);
-        if held.len() > HELD_MAX
-            && let Some((first, _)) = held.pop_first()
-        {
-            self.set_ready(first, false);
-        }
-        self.set_ready(index, held.contains_key(&index));
+        self.set_ready(index, true);
+    }
+
+    /// A segment is no longer ready, and leaves memory.
+    pub(super) fn release(&self, index: usize) {
+        let mut held = self.lock_held();
+        self.set_ready(index, false);
+        held.remove(&index);
     }
 
     /// A segment that is in memory.

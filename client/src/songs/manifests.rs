@@ -107,9 +107,10 @@ impl SongCache {
                 continue;
             }
             add_manifest(&song, quality, &wire)?;
-            let disk = self.segments.disk.clone();
+            let bytes = blake3::OUT_LEN + wire.len();
             // Without it the next process asks a node.
-            let _ = self.on_disk(move || disk.store_manifest(&track, quality, &wire)).await;
+            let _ =
+                self.write(bytes, move |disk| disk.store_manifest(&track, quality, &wire)).await;
         }
         self.known.rcu(|all| {
             let mut all = BTreeMap::clone(all);

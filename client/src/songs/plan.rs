@@ -1,7 +1,8 @@
 //! What to fetch, in which order: what sounds first, first.
 //!
 //! The segment that is due, then what follows within half a minute, then the first segment of the next song, which a
-//! skip needs at once; then the rest of both; then more, as far as the cache reaches, and last what has sounded already.
+//! skip needs at once; then the rest of both; then more, and last what has sounded already. The plan ends where the cache
+//! is full, also within a song.
 //!
 //! Pure: a plan is made anew whenever something has come, or what is wanted has changed.
 
@@ -13,6 +14,7 @@ use jam_proto::quality::Quality;
 
 use super::local::{LocalRendition, LocalSong};
 use super::quality::Offer;
+use super::window::Window;
 
 /// A song that is to be played.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,9 +61,22 @@ pub const JOBS_MAX: usize = 8;
 const NEAR_S: u64 = 30;
 /// Seconds from where it plays, within which any quality will do: a better one would come too late.
 const SOON_S: u64 = 6;
+/// Seconds ahead that are fetched however small the cache is. The bitrate selector needs 12 to choose a better quality.
+const NEEDED_S: u64 = 15;
+/// Seconds behind the room's position that stay, because a player may lag behind it.
+const BEHIND_S: u64 = 2;
+
+/// Frames of a wanted song.
+struct Stretch<'a> {
+    wish: &'a WantedTrack,
+    from: u64,
+    to: u64,
+    /// Playback needs it, even if it does not fit into the cache.
+    is_needed: bool,
+}
 
 /// The next jobs, the most urgent first, besides those that are `running`. `quality`: what each song is fetched
-/// at.
+/// at. `bytes_max`: what the segments of all songs may take, unless the next few seconds need more.
 pub fn plan(
     wishes: &[WantedTrack],
     known: &BTreeMap<TrackId, TrackState>,
@@ -69,34 +84,59 @@ pub fn plan(
     quality: impl Fn(&TrackId) -> Quality,
     bytes_max: u64,
 ) -> Vec<FetchJob> {
-    let mut plan = Plan { known, running, quality: &quality, jobs: Vec::new() };
-    let Some(first) = wishes.first() else { return Vec::new() };
-    let near = |wish: &WantedTrack, seconds: u64| {
-        (wish.frame + seconds * u64::from(wish.rate)).min(wish.frames)
+    plan_with_window(wishes, known, running, quality, bytes_max).0
+}
+
+/// As [`plan`], and the segments that must not be evicted meanwhile.
+pub(super) fn plan_with_window(
+    wishes: &[WantedTrack],
+    known: &BTreeMap<TrackId, TrackState>,
+    running: &BTreeSet<FetchJob>,
+    quality: impl Fn(&TrackId) -> Quality,
+    bytes_max: u64,
+) -> (Vec<FetchJob>, Window) {
+    let window = Window::default();
+    let mut plan = Plan { known, running, quality: &quality, jobs: Vec::new(), window };
+    let Some(first) = wishes.first() else { return (plan.jobs, plan.window) };
+    let ahead = stretches_ahead(first, &wishes[1..]);
+    let behind = first.frame.saturating_sub(BEHIND_S * u64::from(first.rate));
+    plan.admit(first, behind, first.frame, u64::MAX);
+    for needed in ahead.iter().filter(|stretch| stretch.is_needed) {
+        plan.admit(needed.wish, needed.from, needed.to, u64::MAX);
+    }
+    for Stretch { wish, from, to, is_needed } in ahead {
+        let to = if is_needed { to } else { plan.admit(wish, from, to, bytes_max) };
+        plan.range(wish, from, to);
+    }
+    // What has sounded serves only a seek. It is fetched whole or not at all, and leaves space for earlier songs.
+    if plan.window.bytes() + plan.bytes_behind(first) <= bytes_max / 2 {
+        let to = plan.admit(first, 0, first.frame, bytes_max);
+        plan.range(first, 0, to);
+    }
+    (plan.jobs, plan.window)
+}
+
+/// All that is still to sound, the most urgent first. Stretches overlap.
+fn stretches_ahead<'a>(first: &'a WantedTrack, following: &'a [WantedTrack]) -> Vec<Stretch<'a>> {
+    let rest = |wish: &'a WantedTrack| Stretch {
+        wish,
+        from: wish.frame,
+        to: wish.frames,
+        is_needed: false,
     };
-    let left_s = (first.frames - first.frame.min(first.frames)) / u64::from(first.rate.max(1));
-    plan.range(first, first.frame, near(first, NEAR_S));
-    if let Some(next) = wishes.get(1) {
-        plan.range(next, next.frame, near(next, NEAR_S.saturating_sub(left_s).max(1)));
+    let head = |wish: &'a WantedTrack, seconds: u64, is_needed: bool| {
+        let to = (wish.frame + seconds * u64::from(wish.rate)).min(wish.frames);
+        Stretch { to, is_needed, ..rest(wish) }
+    };
+    let left_s = first.frames.saturating_sub(first.frame) / u64::from(first.rate.max(1));
+    let mut stretches = vec![head(first, NEEDED_S, true), head(first, NEAR_S, false)];
+    if let Some(next) = following.first() {
+        stretches.push(head(next, NEEDED_S.saturating_sub(left_s).max(1), true));
+        stretches.push(head(next, NEAR_S.saturating_sub(left_s), false));
     }
-    plan.range(first, first.frame, first.frames);
-    if let Some(next) = wishes.get(1) {
-        plan.range(next, next.frame, near(next, NEAR_S));
-        plan.range(next, next.frame, next.frames);
-    }
-    // The first two are fetched whatever they take.
-    let mut bytes: u64 = wishes.iter().take(2).map(|wish| plan.bytes(wish)).sum();
-    for later in wishes.iter().skip(2) {
-        if bytes >= bytes_max {
-            return plan.jobs;
-        }
-        plan.range(later, later.frame, later.frames);
-        bytes += plan.bytes(later);
-    }
-    if bytes < bytes_max {
-        plan.range(first, 0, first.frame.min(first.frames));
-    }
-    plan.jobs
+    stretches.push(rest(first));
+    stretches.extend(following.iter().map(rest));
+    stretches
 }
 
 /// Whether the current song is fetched as a rendition.
@@ -132,9 +172,17 @@ struct Plan<'a> {
     running: &'a BTreeSet<FetchJob>,
     quality: &'a dyn Fn(&TrackId) -> Quality,
     jobs: Vec<FetchJob>,
+    window: Window,
 }
 
 impl Plan<'_> {
+    /// Returns the frame up to which a song fits into the window.
+    fn admit(&mut self, wish: &WantedTrack, from: u64, to: u64, bytes_max: u64) -> u64 {
+        let Some(known) = self.known.get(&wish.track) else { return from };
+        let quality = (self.quality)(&wish.track);
+        self.window.admit(&known.song, quality, from, to.min(wish.frames), bytes_max)
+    }
+
     /// Adds what is missing of a song from one frame to another.
     fn range(&mut self, wish: &WantedTrack, from: u64, to: u64) {
         if self.jobs.len() >= JOBS_MAX || from >= to {
@@ -170,12 +218,12 @@ impl Plan<'_> {
         }
     }
 
-    /// What a song takes, at the quality that is chosen.
-    fn bytes(&self, wish: &WantedTrack) -> u64 {
+    /// What a song takes up to where it plays, at the quality that is chosen.
+    fn bytes_behind(&self, wish: &WantedTrack) -> u64 {
         let Some(known) = self.known.get(&wish.track) else { return 0 };
         let quality = (self.quality)(&wish.track);
         let chosen = known.offers.iter().find(|offer| offer.quality == quality);
-        let seconds = wish.frames / u64::from(wish.rate.max(1)) + 1;
+        let seconds = wish.frame / u64::from(wish.rate.max(1));
         chosen.map_or(0, |offer| offer.bytes_per_s * seconds)
     }
 
@@ -187,147 +235,4 @@ impl Plan<'_> {
 }
 
 #[cfg(test)]
-mod tests {
-    use jam_media::{Manifest, Refusal};
-
-    use std::num::NonZeroU32;
-
-    use super::*;
-
-    const RATE: u32 = 8000;
-    /// A segment's frames: as many of the demuxer's packets as there are in five seconds.
-    const SEGMENT: u64 = 34 * 1152;
-
-    fn track(number: u8) -> TrackId {
-        TrackId([number; 32])
-    }
-
-    /// From within a segment on, of so many.
-    fn wish(number: u8, from: u64, segments: u64) -> WantedTrack {
-        let frame = if from > 0 { from * SEGMENT + 77 } else { 0 };
-        WantedTrack { track: track(number), frame, frames: segments * SEGMENT, rate: RATE }
-    }
-
-    fn manifest(frames: u64) -> Manifest {
-        let mut whole = std::io::Cursor::new(Vec::new());
-        let spec = hound::WavSpec {
-            channels: 1,
-            sample_rate: RATE,
-            bits_per_sample: 16,
-            sample_format: hound::SampleFormat::Int,
-        };
-        let mut writer = hound::WavWriter::new(&mut whole, spec).expect("a cursor takes all");
-        (0..frames).for_each(|n| writer.write_sample(n as i16).expect("a cursor takes all"));
-        writer.finalize().expect("a cursor takes all");
-        let length = whole.get_ref().len() as u64;
-        whole.set_position(0);
-        let source = jam_media::source(whole, length);
-        let cut = jam_media::cut(source, frames, RATE, |_, _| Ok::<_, Refusal>(()));
-        cut.expect("a song")
-    }
-
-    const SMALL: Quality = Quality::Opus(NonZeroU32::new(24).expect("it is not 0"));
-    const OFFERS: [Offer; 2] = [
-        Offer { quality: SMALL, bytes_per_s: 3000 },
-        Offer { quality: Quality::Original, bytes_per_s: 16_000 },
-    ];
-
-    /// Songs whose manifests are here, at both qualities.
-    fn known(wishes: &[WantedTrack]) -> BTreeMap<TrackId, TrackState> {
-        let of = |wish: &WantedTrack| {
-            let song = Arc::new(LocalSong::new(wish.track, wish.frames, wish.rate));
-            for quality in [Quality::Original, SMALL] {
-                song.add(quality, manifest(wish.frames));
-            }
-            (wish.track, TrackState { song, offers: OFFERS.to_vec() })
-        };
-        wishes.iter().map(of).collect()
-    }
-
-    /// Carries out all that is planned; in which order.
-    fn carry_out(
-        wishes: &[WantedTrack],
-        known: &BTreeMap<TrackId, TrackState>,
-        quality: Quality,
-    ) -> Vec<FetchJob> {
-        let mut order = Vec::new();
-        loop {
-            let jobs = plan(wishes, known, &BTreeSet::new(), |_| quality, u64::MAX);
-            let Some(first) = jobs.first().copied() else { return order };
-            let FetchJob::Segment(track, quality, index) = first else { panic!("{first:?}") };
-            known[&track].song.rendition(quality).expect("it is here").set_ready(index, true);
-            order.push(first);
-        }
-    }
-
-    #[test]
-    fn what_sounds_first_comes_first() {
-        let wishes = [wish(1, 1, 12), wish(2, 0, 8), wish(3, 0, 2)];
-        let known = known(&wishes);
-        let segments = |number, indexes: std::ops::Range<usize>| {
-            indexes.map(move |index| FetchJob::Segment(track(number), Quality::Original, index))
-        };
-        let due: Vec<FetchJob> = segments(1, 1..8)
-            .chain(segments(2, 0..1))
-            .chain(segments(1, 8..12))
-            .chain(segments(2, 1..8))
-            .chain(segments(3, 0..2))
-            .chain(segments(1, 0..1))
-            .collect();
-        assert_eq!(carry_out(&wishes, &known, Quality::Original), due);
-    }
-
-    #[test]
-    fn a_listener_of_renditions_fetches_no_original_before_it_is_near() {
-        let fetched = |from, qualities: [Quality; 3]| {
-            let wishes = [wish(1, from, 12), wish(2, 0, 12), wish(3, 0, 12)];
-            let choices: BTreeMap<_, _> = (1..=3).map(track).zip(qualities).collect();
-            let mut known = known(&wishes);
-            for (track, state) in &mut known {
-                state.offers.retain(|offer| offer.quality >= choices[track]);
-            }
-            before_awaited_rendition(&wishes, &known, &choices).len()
-        };
-        assert_eq!(fetched(0, [SMALL, Quality::Original, SMALL]), 1);
-        assert_eq!(fetched(10, [SMALL, Quality::Original, Quality::Original]), 2);
-        assert_eq!(fetched(0, [SMALL; 3]), 3);
-        assert_eq!(fetched(0, [Quality::Original; 3]), 3);
-    }
-
-    #[test]
-    fn near_its_end_the_next_song_comes_before_the_rest() {
-        let wishes = [wish(1, 10, 12), wish(2, 0, 12)];
-        let known = known(&wishes);
-        let order = carry_out(&wishes, &known, Quality::Original);
-        let first: Vec<TrackId> = order.iter().take(6).map(FetchJob::track).collect();
-        assert_eq!(first, [1, 1, 2, 2, 2, 2].map(track));
-    }
-
-    #[test]
-    fn manifests_come_before_segments_and_the_cache_is_not_overrun() {
-        let wishes = [wish(1, 0, 2), wish(2, 0, 2), wish(3, 0, 2)];
-        let mut known = known(&wishes);
-        known.get_mut(&track(1)).expect("known").song.remove(SMALL);
-        known.get_mut(&track(2)).expect("known").offers.clear();
-        let planned = plan(&wishes, &known, &BTreeSet::new(), |_| SMALL, 0);
-        assert_eq!(
-            planned,
-            [FetchJob::Manifest(track(1), SMALL), FetchJob::Manifest(track(2), Quality::Original)]
-        );
-    }
-
-    #[test]
-    fn a_better_quality_replaces_what_is_not_due_soon_and_nothing_is_fetched_twice() {
-        let wishes = [wish(1, 0, 6)];
-        let known = known(&wishes);
-        assert_eq!(carry_out(&wishes, &known, SMALL).len(), 6);
-        assert_eq!(plan(&wishes, &known, &BTreeSet::new(), |_| SMALL, u64::MAX), []);
-        let running = BTreeSet::from([FetchJob::Segment(track(1), SMALL, 3)]);
-        let better = plan(&wishes, &known, &running, |_| Quality::Original, u64::MAX);
-        let due = [2, 4, 5].map(|index| FetchJob::Segment(track(1), Quality::Original, index));
-        assert_eq!(better, due);
-        // What is better than needed will do.
-        carry_out(&wishes, &known, Quality::Original);
-        assert_eq!(plan(&wishes, &known, &BTreeSet::new(), |_| SMALL, u64::MAX), []);
-    }
-}
+mod tests;

@@ -5,19 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use jam_proto::ids::TrackId;
-use jam_proto::quality::Quality;
 use tokio::time::sleep;
 
 use super::cache::SongCache;
 use super::local::LocalRendition;
+use super::window::SegmentId;
 use crate::net::news::News;
 
 /// One of the segments that are ready is read so often.
 const REREAD_EVERY: Duration = Duration::from_secs(1);
-
-/// A segment's place among all: song, quality, number.
-type Place = (TrackId, Quality, usize);
 
 impl SongCache {
     /// Reads what is ready in turn, for ever. What has gone bad is fetched again.
@@ -29,7 +25,9 @@ impl SongCache {
             last = Some(place);
             let segments = self.segments.clone();
             let read = move || Ok(segments.verify(&rendition, place.2).map(drop));
-            if let Ok(None) = self.on_disk(read).await {
+            let is_missing = matches!(self.on_disk(read).await, Ok(None));
+            // One outside the window may just have been evicted.
+            if is_missing && self.window.load().contains(place) {
                 self.reporter.tell(News::Trouble(
                     "a song in the cache is corrupt; it is fetched again".to_owned(),
                 ));
@@ -47,9 +45,12 @@ impl SongCache {
     }
 
     /// The one behind the last one; the first one behind the very last.
-    pub(super) fn next_ready(&self, last: Option<Place>) -> Option<(Place, Arc<LocalRendition>)> {
+    pub(super) fn next_ready(
+        &self,
+        last: Option<SegmentId>,
+    ) -> Option<(SegmentId, Arc<LocalRendition>)> {
         let mut first = None;
-        let mut next: Option<(Place, Arc<LocalRendition>)> = None;
+        let mut next: Option<(SegmentId, Arc<LocalRendition>)> = None;
         for (track, known) in self.known.load().iter() {
             for rendition in known.song.renditions().iter() {
                 let count = rendition.manifest.segments().len();

@@ -28,9 +28,18 @@ struct Listening {
 
 impl Listening {
     fn start(folder: &std::path::Path, nodes: Vec<Address>, wishes: Vec<WantedTrack>) -> Self {
+        Self::start_within(1 << 30, folder, nodes, wishes)
+    }
+
+    fn start_within(
+        bytes_max: u64,
+        folder: &std::path::Path,
+        nodes: Vec<Address>,
+        wishes: Vec<WantedTrack>,
+    ) -> Self {
         let nodes = NodeDirectory::new(Dialer::new(World::real(), Bearer::default()), nodes);
         let (reporter, news) = Reporter::new();
-        let disk = DiskCache::open(&World::real(), folder.to_owned(), 1 << 30).expect("opens");
+        let disk = DiskCache::open(&World::real(), folder.to_owned(), bytes_max).expect("opens");
         let cache = SongCache::new(disk, nodes, QualityLimit::Original, reporter);
         let (wishes, wanted) = watch::channel(wishes);
         let running = tokio::spawn(cache.clone().run(wanted));
@@ -113,6 +122,26 @@ async fn what_was_opened_before_the_song_was_left_out_for_a_while_is_played_when
     listening.until_here(&song.track(), 0, FRAMES).await;
     assert!(read_all(|out| sound.read(out)) == song.samples(0));
     assert_eq!(sound.failure(), None);
+}
+
+#[tokio::test]
+async fn a_song_that_is_larger_than_the_cache_is_played_within_the_limit() {
+    let song = Song::new();
+    let (_node, address) = Node::start(&song, Mood::Well).await;
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let largest = song.segments.iter().map(Vec::len).max().expect("a segment") as u64;
+    // Each run finds what the one before has left.
+    for bytes_max in [1 << 30, 2 * largest, largest, 0] {
+        let wishes = vec![song.wish(0)];
+        let listening =
+            Listening::start_within(bytes_max, folder.path(), vec![address.clone()], wishes);
+        listening.until_here(&song.track(), 0, FRAMES).await;
+        let mut sound = sound_of(&listening.cache, &song);
+        assert!(read_all(|out| sound.read(out)) == song.samples(0), "with {bytes_max} bytes");
+        let files = std::fs::read_dir(folder.path()).expect("a folder").flatten();
+        let held: u64 = files.filter_map(|file| file.metadata().ok()).map(|meta| meta.len()).sum();
+        assert!(held <= bytes_max, "{held} of {bytes_max} bytes");
+    }
 }
 
 #[tokio::test]

@@ -1,0 +1,95 @@
+//! Which songs a listener fetches, and from where in them.
+
+use jam_proto::event::Entry;
+use jam_proto::room::Room;
+use jam_proto::time::{Flicks, SharedTime};
+
+use crate::songs::plan::WantedTrack;
+
+/// How many songs are fetched ahead, including the current one.
+const SONGS_AHEAD: usize = 4;
+/// A position that is at most so many seconds ahead is fetched anyway.
+const NEAR_S: u64 = 5;
+
+/// In the order in which they sound. A song is listed again for a pending seek and for a repeat, because the cache may hold only
+/// a part of it.
+pub(super) fn wanted_tracks(room: &Room, now: SharedTime) -> Vec<WantedTrack> {
+    let sounding = room.at(now);
+    let mut tracks = Vec::from_iter(sounding.entry.iter().map(|it| wanted(it, sounding.position)));
+    let following = room.next_after(now, SONGS_AHEAD - tracks.len());
+    let settled = room.at(room.last_effective().max(now));
+    let sought =
+        settled.entry.filter(|it| sounding.entry.as_ref().is_some_and(|of| of.id == it.id));
+    let sought = sought.map(|entry| wanted(&entry, settled.position));
+    let following = following.iter().map(|(_, entry)| wanted(entry, Flicks::ZERO));
+    for next in sought.into_iter().chain(following) {
+        let is_near = |earlier: &WantedTrack| {
+            let near = earlier.frame..=earlier.frame + NEAR_S * u64::from(earlier.rate);
+            earlier.track == next.track && near.contains(&next.frame)
+        };
+        if !tracks.iter().any(is_near) {
+            tracks.push(next);
+        }
+    }
+    tracks
+}
+
+fn wanted(entry: &Entry, position: Flicks) -> WantedTrack {
+    let frame = u64::try_from(position.as_frames(entry.sample_rate)).unwrap_or(0);
+    WantedTrack {
+        track: entry.track,
+        frame: frame.min(entry.frames),
+        frames: entry.frames,
+        rate: entry.sample_rate,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use jam_proto::event::{Event, EventKind, Song};
+    use jam_proto::ids::{EntryId, Revision, RoomCode, TrackId};
+    use jam_proto::loudness::Gain;
+    use jam_proto::wire::v1::Track;
+
+    use super::*;
+
+    fn at(secs: i64) -> SharedTime {
+        SharedTime(Flicks::from_secs(secs).0)
+    }
+
+    /// The same song of 100 s each time.
+    fn queued(id: u64) -> EventKind {
+        let track = Track { frames: 100_000, sample_rate: 1000, ..Track::default() };
+        let song = Arc::new(Song::of(TrackId([1; 32]), &track));
+        let entry = Entry { id: EntryId(id), song, added_by: "ann".into(), gain: Gain(0) };
+        EventKind::Enqueued { entry, before: None }
+    }
+
+    #[test]
+    fn a_song_is_wanted_again_for_a_pending_seek_and_for_its_next_turn() {
+        let event = |revision: u64, secs: i64, kind: EventKind| Event {
+            revision: Revision(revision),
+            stamp: at(secs - 1),
+            effective_at: at(secs),
+            by: "ann".into(),
+            kind,
+        };
+        let created = EventKind::Created { code: RoomCode::from_random(7), name: "Attic".into() };
+        let mut room = Room::begin(&event(1, 2, created)).expect("it begins a room");
+        let sought = EventKind::Sought { entry: EntryId(1), position: Flicks::from_secs(70) };
+        let frames = |room: &Room, secs: i64| {
+            Vec::from_iter(wanted_tracks(room, at(secs)).iter().map(|wish| wish.frame))
+        };
+        for next in
+            [event(2, 4, queued(1)), event(3, 6, queued(2)), event(4, 10, EventKind::Played)]
+        {
+            room.fold(&next).expect("they follow each other");
+        }
+        assert_eq!(frames(&room, 10), [0]);
+        room.fold(&event(5, 31, sought)).expect("it follows");
+        assert_eq!(frames(&room, 30), [20_000, 70_000, 0]);
+        assert_eq!(frames(&room, 31), [70_000, 0]);
+    }
+}
