@@ -20,6 +20,7 @@ use crate::frame_headers::{self, FrameKind};
 use crate::loudness::Loudness;
 use crate::refusal::{cut_short, unreadable};
 use crate::runs::{self, Runs};
+use crate::sample::Sample;
 use crate::{Cover, Refusal, Source, Tags, codec, identify, sbr};
 
 /// What is too much.
@@ -66,13 +67,26 @@ const FAILED_MAX: u64 = 20;
 /// Decodes all of a song and says what it is, or why it is refused. Takes seconds for an hour of
 /// music.
 pub fn inspect(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
+    inspect_sample(source, limits, None)
+}
+
+/// As [`inspect`]. With a `sample`, all packets are counted, and only those are decoded and measured.
+pub(crate) fn inspect_sample(
+    source: Source,
+    limits: Limits,
+    sample: Option<Sample>,
+) -> Result<SongInfo, Refusal> {
     // The parsers below read what strangers send. A panic in one of them is a bug there, and the file
     // one that it can't read.
-    catch_unwind(AssertUnwindSafe(|| inspect_all(source, limits)))
+    catch_unwind(AssertUnwindSafe(|| inspect_all(source, limits, sample)))
         .unwrap_or_else(|_| Err(Refusal::Damaged("its contents are invalid".to_owned())))
 }
 
-fn inspect_all(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
+fn inspect_all(
+    source: Source,
+    limits: Limits,
+    sample: Option<Sample>,
+) -> Result<SongInfo, Refusal> {
     let mut demux = identify::open(source)?;
     let kind = match demux.format {
         FORMAT_ID_MP3 => Some(FrameKind::Mp3),
@@ -95,7 +109,7 @@ fn inspect_all(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
 
     let (params, rate, delay) = (demux.params.clone(), demux.sample_rate(), demux.delay);
     let (counted, heard) =
-        runs::hear(&params, rate, delay, |runs| count(&mut demux, limits, runs))?;
+        runs::hear(&params, rate, delay, sample, |runs| count(&mut demux, limits, runs))?;
     let counted = counted?;
     // Where the frames were walked, the sound is known to be the same all the way: junk between them looked like one.
     if let Some(how) = heard.change.filter(|_| facts.is_none()) {
@@ -103,7 +117,7 @@ fn inspect_all(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
     }
     let failed = heard.failed + heard.changed;
     let not_decoding =
-        || Refusal::Damaged(format!("{failed} of its {} packets do not decode", counted.packets));
+        || Refusal::Damaged(format!("{failed} of its {} packets do not decode", heard.packets));
     let Some((sample_rate, channels)) = heard.spec else {
         return Err(if failed > 0 { not_decoding() } else { Refusal::NoSound });
     };
@@ -114,7 +128,7 @@ fn inspect_all(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
             "{told} Hz by its headers, then {sample_rate} Hz"
         )));
     }
-    if failed * FAILED_MAX > counted.packets {
+    if failed * FAILED_MAX > heard.packets {
         return Err(not_decoding());
     }
     let missing_frames = ending(&demux, &counted, facts.as_ref()).missing()?;
@@ -188,7 +202,6 @@ pub(crate) fn over_limit(frames: u64, sample_rate: u32, limits: Limits) -> Resul
 struct Counted {
     /// Where the raw line ends.
     end: u64,
-    packets: u64,
     /// The most that one had.
     packet_frames: u64,
     /// Where the last packets begin, as many as a page of Ogg may have.
@@ -200,7 +213,6 @@ const PAGE_PACKETS_MAX: usize = 255;
 
 impl Counted {
     fn count(&mut self, placed: &PositionedPacket) {
-        self.packets += 1;
         self.packet_frames = self.packet_frames.max(placed.frames);
         self.end = self.end.max(placed.start + placed.frames);
         if self.last_starts.len() == PAGE_PACKETS_MAX {

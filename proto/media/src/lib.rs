@@ -31,6 +31,8 @@ mod details;
 mod downmix;
 mod early;
 mod ending;
+#[doc(hidden)]
+pub mod estimate;
 mod excerpt;
 mod fields;
 mod filter;
@@ -58,6 +60,7 @@ mod refusal;
 mod render;
 mod riff;
 mod runs;
+mod sample;
 mod sbr;
 mod segments;
 mod tags;

@@ -19,6 +19,7 @@ use crate::demux::PositionedPacket;
 use crate::loudness::{Loudness, Meter};
 use crate::packet_decoder::{Outcome, PacketDecoder, Spec};
 use crate::preroll::Preroll;
+use crate::sample::Sample;
 use crate::waveform::Waveform;
 
 /// Frames of a run: three seconds. What a decoder needs before it is at most a tenth of that.
@@ -39,6 +40,8 @@ pub(crate) struct Heard {
     /// None: it is silent, or very short.
     pub(crate) loudness: Option<Loudness>,
     pub(crate) waveform: Waveform,
+    /// Packets that were given to a decoder.
+    pub(crate) packets: u64,
     /// Packets that don't decode.
     pub(crate) failed: u64,
     /// Packets of another rate or number of channels than the song's, and how the first one differs.
@@ -52,6 +55,8 @@ pub(crate) struct Runs<'a> {
     /// Decodes the first packets, to know what all of them sound like.
     first: PacketDecoder,
     preroll: Preroll,
+    /// None: every packet is decoded.
+    sample: Option<Sample>,
     recent: VecDeque<Arc<PositionedPacket>>,
     run: Run,
     /// Of the run.
@@ -90,12 +95,14 @@ struct Decoded {
     /// Stereo samples without a hole, each with the frame of the raw line that they begin at.
     sound: Vec<(u64, Vec<f32>)>,
     spec: Option<(u32, usize)>,
+    packets: u64,
     failed: u64,
     changed: u64,
     change: Option<String>,
 }
 
-/// Decodes and measures the packets that `read` gives. `delay`: frames that are not the song's, at its beginning.
+/// Decodes and measures the packets that `read` gives, or a `sample` of them. `delay`: frames that are not the song's, at its
+/// beginning.
 ///
 /// # Errors
 /// [`Refusal::Unreadable`] if there are no threads for it.
@@ -103,6 +110,7 @@ pub(crate) fn hear<T>(
     params: &AudioCodecParameters,
     rate: u32,
     delay: u64,
+    sample: Option<Sample>,
     read: impl FnOnce(&mut Runs<'_>) -> T,
 ) -> Result<(T, Heard), Refusal> {
     let first = PacketDecoder::new(params)?;
@@ -127,6 +135,7 @@ pub(crate) fn hear<T>(
             params,
             first,
             preroll: Preroll::of(params.codec),
+            sample,
             recent: VecDeque::new(),
             run: Run::default(),
             frames: 0,
@@ -158,11 +167,18 @@ impl Runs<'_> {
         if self.run.passed == 0 && self.first.spec().is_none() {
             self.first.decode(&placed, &mut Vec::new());
         }
-        self.packets += 1;
-        self.frames += placed.frames;
-        self.bytes += weight(&placed);
         let placed = Arc::new(placed);
-        self.run.packets.push(placed.clone());
+        if self.sample.is_none_or(|sample| sample.includes(placed.start, placed.frames)) {
+            if self.run.packets.is_empty() {
+                self.run.before = self.recent.iter().cloned().collect();
+            }
+            self.frames += placed.frames;
+            self.bytes += weight(&placed);
+            self.run.packets.push(placed.clone());
+        } else if !self.run.packets.is_empty() {
+            self.hand_over();
+        }
+        self.packets += 1;
         if self.preroll != Preroll::None {
             self.preroll.trim(&mut self.recent);
             self.recent.push_back(placed);
@@ -176,8 +192,7 @@ impl Runs<'_> {
     }
 
     fn hand_over(&mut self) {
-        let mut next = Run { passed: self.packets, ..Run::default() };
-        next.before = self.recent.iter().cloned().collect();
+        let next = Run { passed: self.packets, ..Run::default() };
         let run = std::mem::replace(&mut self.run, next);
         let is_large = self.bytes > 2 * RUN_BYTES;
         let mut buffer = self.spare.try_recv().unwrap_or_default();
@@ -238,7 +253,7 @@ impl Run {
             }
             end = Some(placed.start + placed.frames);
         }
-        Decoded { spec: packet_decoder.spec(), ..out }
+        Decoded { spec: packet_decoder.spec(), packets: self.packets.len() as u64, ..out }
     }
 }
 
@@ -253,6 +268,7 @@ fn measure(
         spec: None,
         loudness: None,
         waveform: Waveform::new(delay),
+        packets: 0,
         failed: 0,
         changed: 0,
         change: None,
@@ -264,6 +280,7 @@ fn measure(
             heard.waveform.hear(*start, samples);
         }
         heard.spec = heard.spec.or(run.spec);
+        heard.packets += run.packets;
         heard.failed += run.failed;
         heard.changed += run.changed;
         heard.change = heard.change.or(run.change);
@@ -291,7 +308,7 @@ mod tests {
         let mut params = AudioCodecParameters::new();
         params.for_codec(CODEC_ID_OPUS).with_sample_rate(48_000);
         params.with_channels(layouts::CHANNEL_LAYOUT_STEREO);
-        let (most, heard) = hear(&params, 48_000, 0, |runs| {
+        let (most, heard) = hear(&params, 48_000, 0, None, |runs| {
             let held = (0..100_000).map(|_| {
                 let packet = Packet::new(0, Timestamp::ZERO, Duration::ZERO, vec![0xff; 100]);
                 runs.push(PositionedPacket { packet, start: 0, frames: 0, skip: 0, decoded: 0 });

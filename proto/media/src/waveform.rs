@@ -3,7 +3,7 @@
 use crate::true_peak::highest;
 
 /// Points of a waveform at most.
-const POINTS_MAX: usize = 1000;
+pub(crate) const POINTS_MAX: usize = 1000;
 /// Full scale.
 const FULL: f32 = 255.0;
 

@@ -1,5 +1,6 @@
 //! A segment's frames as samples.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use symphonia::core::packet::Packet;
@@ -216,7 +217,12 @@ impl SegmentDecoder {
         taken.decoded += frames;
         self.sound.clear();
         let placed = PositionedPacket { packet: data, start: 0, frames, skip: 0, decoded: frames };
-        self.packet_decoder.decode(&placed, &mut self.sound);
+        // A long song is accepted before all of it was decoded, so this may be the first decoder that sees the packet.
+        let decode = AssertUnwindSafe(|| self.packet_decoder.decode(&placed, &mut self.sound));
+        if catch_unwind(decode).is_err() {
+            self.packet_decoder = fresh(&self.manifest);
+            self.sound = vec![0.0; 2 * frames as usize];
+        }
         true
     }
 }
