@@ -256,7 +256,7 @@ impl Adding<'_> {
         let song = self.preparer.prepare(plan, place).await?;
         bar.resize(song.file.size());
         let (bar, patience) = (bar.clone(), self.options.deadline);
-        let told = move |at| bar.sent(at);
+        let told = move |stage| bar.show(stage);
         let uploaded = upload(&mut self.target.cluster, &song, patience, told).await?;
         if let Some(lyrics) = &song.lyrics
             && let Err(warning) = lyrics.attach(&self.target.cluster, song.id, patience).await

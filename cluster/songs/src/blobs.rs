@@ -70,10 +70,12 @@ pub use slots::Origin;
 pub use store::SONGS;
 pub(crate) use store::has_hash;
 pub use store::{Store, UNFINISHED_KEPT};
+pub use unnamed::{Piece, WholeFile};
 pub use upload::{Added, Received};
 
 use crate::packs::PackStore;
 use crate::packs::Rendition;
+use crate::progress::Preparations;
 use gone::{Gone, Want};
 use lock::LockKind;
 use metrics::BlobMetrics;
@@ -197,6 +199,7 @@ pub struct Blobs {
     early: Arc<Semaphore>,
     /// Uploads that are received at once.
     receiving: Slots,
+    preparations: Preparations<TrackId>,
 }
 
 /// Inspecting takes a core, and a node has other things to do.
@@ -244,6 +247,7 @@ impl Blobs {
             inspecting: Semaphore::new(INSPECTED_AT_ONCE),
             early: Arc::new(Semaphore::new(EARLY_AT_ONCE)),
             receiving: Slots::default(),
+            preparations: Preparations::default(),
         }))
     }
 
@@ -278,6 +282,12 @@ impl Blobs {
             self.wanted().entry(*id).or_insert(Want::new(bytes, damaged)).gone = Gone::No;
             self.wake.notify_one();
         }
+    }
+
+    /// How far this node is with the songs that it is taking in.
+    #[doc(hidden)]
+    pub fn preparations(&self) -> &Preparations<TrackId> {
+        &self.preparations
     }
 
     /// Committed songs that this node lacks.

@@ -53,6 +53,18 @@ pub(crate) fn ingest_early(
     Some(taken(inspect_early(open, LIMITS)?, id, bytes, file_name))
 }
 
+/// As [`ingest`], of a long song, of which it decodes only excerpts. `None`: only all of it tells.
+pub(crate) fn estimate(
+    file: Arc<dyn File>,
+    id: TrackId,
+    bytes: u64,
+    file_name: &str,
+) -> Option<(Track, Found)> {
+    let open = || jam_media::source(Cursor::new(file.clone()), bytes);
+    let (track, found) = taken(jam_media::estimate::estimate(open, LIMITS)?, id, bytes, file_name);
+    Some((Track { estimated: true, ..track }, found))
+}
+
 /// Whether the tags of a whole file mark it as explicit. Blocks.
 pub(crate) fn is_explicit(file: Arc<dyn File>, bytes: u64) -> bool {
     let header = jam_media::read_header(jam_media::source(Cursor::new(file), bytes), LIMITS);
@@ -88,5 +100,6 @@ fn track(info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> Track {
         derived: Vec::new(),
         rendered: false,
         explicit: false,
+        estimated: false,
     }
 }

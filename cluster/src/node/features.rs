@@ -52,7 +52,7 @@ impl Parts {
         let plays = self.open_listening(&changes, &joined.blobs, routes, tasks);
         let (app_passwords, relay) = self.open_apps(&changes, &sources, routes, tasks);
         let members = Arc::new(Members::new(catalog.lists.clone()));
-        let queueing = Queueing { changes, sources, members };
+        let queueing = Queueing { changes, sources, members, waits: Arc::default() };
         let recommender = Recommender::new(queueing.clone());
         self.open_radio(joined, &queueing.changes, &recommender, routes, tasks);
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));

@@ -39,6 +39,7 @@ use jam_proto::wire::log::v1::Machine;
 use jam_songs::blobs::{Blobs, Mirror, MirrorStore, MirrorTiming, Pace};
 use jam_songs::context::{SongCluster, confirm_for_commands};
 use jam_songs::lost::MarkLostSongs;
+use jam_songs::measure::MeasureLoudness;
 use jam_songs::packs::PackStore;
 use jam_songs::retention::ForgetUnused;
 use jam_songs::segments::Segments;
@@ -247,6 +248,7 @@ impl Parts {
         tasks.spawn(blobs.clone().run());
         tasks.spawn(blobs.clone().run_cache(group.clone(), self.songs_cache_bytes));
         tasks.spawn(leader().repeat(MarkLostSongs(blobs.clone())));
+        tasks.spawn(leader().repeat(MeasureLoudness::new(blobs.clone())));
         let (world, ladder) = (self.world.clone(), self.ladder.clone());
         let rendering = Rendering {
             group: group.clone(),

@@ -9,6 +9,7 @@ mod drives;
 mod edits;
 pub mod folder;
 mod identity;
+mod long;
 mod moves;
 mod node;
 mod outages;

@@ -1,12 +1,15 @@
 //! `/web/uploads`: a file in pieces, because proxies cut long or large requests.
 
-use std::sync::{Arc, mpsc};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use bytes::Bytes;
-use futures_util::{Stream, TryStreamExt};
+use futures_util::future::{BoxFuture, Shared};
+use futures_util::{FutureExt, Stream, StreamExt, TryStreamExt};
 use http::{Extensions, HeaderMap, Uri};
 use jam_api::calls::json::{call, respond};
 use jam_api::services::origin;
@@ -15,16 +18,72 @@ use jam_engine::error::http_error::HttpError;
 use jam_media::Cover;
 use jam_people::Requester;
 use jam_proto::ids::TrackId;
-use jam_songs::blobs::Received;
+use jam_songs::blobs::{Piece, Received, WholeFile};
+use jam_songs::progress::Progress;
 use percent_encoding::percent_decode;
-use serde_json::json;
+use serde_json::{Value, json};
+use tokio::time::{sleep, timeout};
 use tonic::Status;
 
 use super::Web;
 
 const COVER_BYTES_MAX: usize = 512 << 10;
+/// With `?progress`, an answer waits this long for the check of the whole file.
+const REPORT_AFTER: Duration = Duration::from_secs(1);
+/// For the body of a last piece that is sent again.
+const REPEAT_TIMEOUT: Duration = Duration::from_secs(20);
+/// The outcome of a check waits this long for a page that is asleep or offline.
+const OUTCOME_KEPT: Duration = Duration::from_secs(600);
 
-/// Answers with the number of bytes that this node holds, and after the last one with the committed track.
+/// The checks of whole files, by upload. They outlive their requests, so that a repeat of the last piece joins one.
+#[derive(Default)]
+pub struct Checks(Mutex<BTreeMap<TrackId, Check>>);
+
+#[derive(Clone)]
+struct Check {
+    answer: Shared<BoxFuture<'static, Result<Value, HttpError>>>,
+    progress: Arc<Progress>,
+}
+
+impl Checks {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<TrackId, Check>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn begin(
+        self: &Arc<Self>,
+        upload: TrackId,
+        who: Requester,
+        file: WholeFile,
+        cover: Option<Cover>,
+    ) -> Check {
+        let progress = Arc::<Progress>::default();
+        let task = tokio::spawn(commit(who, file, cover, progress.clone()));
+        let answer = task.map(|ended| {
+            ended.unwrap_or_else(|error| Err(ApiError::Unavailable(error.to_string()).into()))
+        });
+        let check = Check { answer: answer.boxed().shared(), progress };
+        self.lock().insert(upload, check.clone());
+        let checks = self.clone();
+        let unclaimed = check.clone();
+        tokio::spawn(async move {
+            unclaimed.answer.clone().map(drop).await;
+            sleep(OUTCOME_KEPT).await;
+            checks.forget(upload, &unclaimed);
+        });
+        check
+    }
+
+    fn forget(&self, upload: TrackId, check: &Check) {
+        let mut checks = self.lock();
+        if checks.get(&upload).is_some_and(|it| Arc::ptr_eq(&it.progress, &check.progress)) {
+            checks.remove(&upload);
+        }
+    }
+}
+
+/// Answers with the number of bytes that this node holds, and after the last one with the committed track. With `?progress` it
+/// may answer with `percent` instead, and the page asks again with an empty piece.
 pub async fn piece(
     State(web): State<Arc<Web>>,
     Path((key, bytes, offset)): Path<(String, u64, u64)>,
@@ -45,20 +104,46 @@ pub async fn piece(
         file_name: percent_decode(file_name).decode_utf8_lossy().into_owned(),
         origin: origin::line(&call(&extensions, ())),
     };
-    let song_bytes =
-        if uri.query() == Some("cover") { bytes.saturating_sub(offset) } else { u64::MAX };
+    let has_flag = |flag: &str| uri.query().is_some_and(|all| all.split('&').any(|it| it == flag));
+    let song_bytes = if has_flag("cover") { bytes.saturating_sub(offset) } else { u64::MAX };
     let (data, cover) = split_cover(body, song_bytes);
-    let taken = web.blobs.upload_piece(start, data, cover).await;
-    let (held, whole) = taken.map_err(Status::from)?;
-    let Some((track, tags)) = whole else { return Ok(respond(&json!({"held": held}))) };
+    let upload = start.id;
+    let running = web.checks.lock().get(&upload).filter(|_| offset > 0).cloned();
+    let check = match running {
+        Some(check) => {
+            // A browser takes an early answer for a network error.
+            let _ = timeout(REPEAT_TIMEOUT, data.count()).await;
+            check
+        }
+        None => match web.blobs.upload_piece(start, data).await.map_err(Status::from)? {
+            Piece::Held(held) => return Ok(respond(&json!({"held": held}))),
+            Piece::Last(file) => web.checks.begin(upload, who, *file, cover()),
+        },
+    };
+    if has_flag("progress") && timeout(REPORT_AFTER, check.answer.clone()).await.is_err() {
+        return Ok(respond(&json!({"held": bytes, "percent": check.progress.percent()})));
+    }
+    let answer = check.answer.clone().await;
+    web.checks.forget(upload, &check);
+    Ok(respond(&answer?))
+}
+
+/// The song counts as an upload of `who` even if they never ask for the outcome.
+async fn commit(
+    who: Requester,
+    file: WholeFile,
+    cover: Option<Cover>,
+    progress: Arc<Progress>,
+) -> Result<Value, HttpError> {
+    let (track, tags) = file.commit(cover, progress).await.map_err(Status::from)?;
     let id = TrackId::from_wire(&track.id).map_err(ApiError::from)?;
     if !who.has_uploaded(id) {
         who.uploaded(id).await?;
     }
-    Ok(respond(&json!({
-        "held": held, "track": id.to_string(), "title": track.title, "album": track.album,
+    Ok(json!({
+        "held": track.bytes, "track": id.to_string(), "title": track.title, "album": track.album,
         "disc": tags.disc, "number": tags.number,
-    })))
+    }))
 }
 
 /// The first bytes of a body, and the picture after them. One that is too large counts as more of the song, which is refused.

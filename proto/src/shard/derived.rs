@@ -12,6 +12,8 @@ pub(crate) struct Blobs {
     blobs: OrdMap<ContentHash, Blob>,
     /// Tracks whose renditions are still to be made.
     unrendered: OrdSet<TrackId>,
+    /// Tracks whose loudness is still to be measured.
+    pub estimated: OrdSet<TrackId>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -29,6 +31,9 @@ impl Blobs {
         } else {
             self.unrendered.insert(id);
         }
+        if track.estimated {
+            self.estimated.insert(id);
+        }
         for (id, bytes) in track.derived.iter().filter_map(read) {
             self.blobs.entry(id).or_insert(Blob { bytes, tracks: 0 }).tracks += 1;
         }
@@ -37,6 +42,7 @@ impl Blobs {
     /// Removes a track. Returns the blobs that no other track has.
     pub fn remove_track(&mut self, id: &TrackId, track: &Track) -> Vec<ContentHash> {
         self.unrendered.remove(id);
+        self.estimated.remove(id);
         self.release(&track.derived)
     }
 

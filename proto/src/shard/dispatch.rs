@@ -3,8 +3,8 @@
 //! One match gives a change both its level and its effect, so a new kind does not compile until it has both.
 
 use super::features::{
-    Feature, Proposal, app_passwords, cursors, deferred, episodes, evenings, guest_access, lyrics,
-    orders, positions, radio, wishes,
+    Feature, Proposal, app_passwords, cursors, deferred, episodes, evenings, guest_access,
+    loudness, lyrics, orders, positions, radio, wishes,
 };
 use super::{Applied, Shard, Times, library};
 use crate::level::FeatureLevel;
@@ -54,6 +54,7 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::SetDeferred(it) => to::<deferred::DeferredTracks>(it),
         Kind::KeepEpisode(it) => to::<episodes::Episodes>(episodes::Change::Keep(it)),
         Kind::RemoveEpisodes(it) => to::<episodes::Episodes>(episodes::Change::Remove(it)),
+        Kind::SetLoudness(it) => to::<loudness::MeasuredLoudness>(it),
         Kind::SetLyrics(it) => to::<lyrics::Lyrics>(it),
         Kind::ChangeOrder(it) => to::<orders::RoomOrders>(it),
         Kind::OpenSources(it) => to::<guest_access::GuestAccess>(it),

@@ -15,6 +15,7 @@ pub(super) mod episodes;
 pub(super) mod evenings;
 mod export;
 pub(super) mod guest_access;
+pub(super) mod loudness;
 pub(super) mod lyrics;
 pub(super) mod orders;
 pub(super) mod positions;
@@ -84,6 +85,7 @@ const ALL: &[Hooks] = &[
     Hooks::of::<RoomLibraries>(),
     Hooks::of::<orders::RoomOrders>(),
     Hooks::of::<episodes::Episodes>(),
+    Hooks::of::<loudness::MeasuredLoudness>(),
     Hooks::of::<lyrics::Lyrics>(),
     Hooks::of::<evenings::Evenings>(),
     Hooks::of::<wishes::WishLists>(),

@@ -28,6 +28,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::AddNode(_) | Op::RemoveNode(_) => FeatureLevel::MEMBERS,
         Op::MarkHeard(_) | Op::ExpireRoom(_) => FeatureLevel::RULES,
         Op::OpenSession(open) if !open.person.is_empty() => FeatureLevel::PEOPLE,
+        Op::RegisterTrack(register) if is_estimated(register) => FeatureLevel::MASTERED,
         Op::RegisterTrack(register) if has_album_artist(register) => FeatureLevel::NAMED,
         Op::OpenSession(open) if !open.origin.is_empty() => FeatureLevel::GUARDED,
         Op::RegisterTrack(register) if !register.holders.is_empty() => FeatureLevel::GUARDED,
@@ -154,6 +155,10 @@ fn needed_for_plays(change: &log::PlaysChange) -> FeatureLevel {
             | Kind::SetLease(_),
         ) => FeatureLevel::LIBRARY,
     }
+}
+
+fn is_estimated(register: &log::RegisterTrack) -> bool {
+    register.track.as_ref().is_some_and(|track| track.estimated)
 }
 
 fn has_album_artist(register: &log::RegisterTrack) -> bool {

@@ -278,6 +278,7 @@ mod largest {
             derived: vec![derived; limits::DERIVED_MAX],
             rendered: true,
             explicit: true,
+            estimated: true,
         }
     }
 

@@ -7,7 +7,7 @@ use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::sources_client::SourcesClient;
 use tokio::time::{Instant, sleep};
 
-use super::banner::notice;
+use super::banner::{event, notice};
 use super::defaults;
 use super::folder::Folder;
 use super::party::Party;
@@ -16,6 +16,7 @@ use crate::commands::View;
 use crate::commands::edit::Editor;
 use crate::commands::order::read;
 use crate::commands::party::begin_evening;
+use crate::commands::preparation::PreparationLines;
 use crate::error::Failure;
 use crate::print::output::Output;
 use crate::print::text;
@@ -131,14 +132,22 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
             id: "library".to_owned(),
             shuffle: true,
             request: request.to_owned(),
+            report_progress: true,
             ..Default::default()
         };
         target.cluster.allow_slow_answers();
-        target.cluster.extend(FIRST_COPY_TIMEOUT);
-        let queued = target.cluster.ask("the library's songs", async |node, _| {
-            node.service(LibraryClient::new).queue(request.clone()).await
-        });
-        queued.await?;
+        let mut lines = PreparationLines::new();
+        loop {
+            target.cluster.extend(FIRST_COPY_TIMEOUT);
+            let queued = target.cluster.ask("the library's songs", async |node, _| {
+                node.service(LibraryClient::new).queue(request.clone()).await
+            });
+            let Some(preparation) = queued.await?.preparing else { break };
+            if let Some(line) = lines.next(&preparation) {
+                let fields = serde_json::json!({"percent": preparation.percent});
+                event(&party.user, "preparing", &format!("Preparing {line}"), fields).await;
+            }
+        }
         target.cluster.extend(party.user.deadline);
     } else if view.current().playing || is_paused_by_hand(&view) && !party.folder.state().resumes {
         return Ok(true);

@@ -23,7 +23,7 @@ impl Songs for FakeNode {
         let id = request.into_inner().id;
         let track = TrackId::from_wire(&id).ok().and_then(|id| state.shard.track(&id).cloned());
         let offset = state.parts.get(&id).map_or(0, Vec::len) as u64;
-        Ok(Response::new(wire::HaveReply { track, offset }))
+        Ok(Response::new(wire::HaveReply { track, offset, checked_percent: 0 }))
     }
 
     async fn upload(

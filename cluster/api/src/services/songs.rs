@@ -51,16 +51,18 @@ impl Songs for Service {
     async fn have(&self, request: Request<HaveRequest>) -> Result<Response<HaveReply>, Status> {
         let id = TrackId::from_wire(&request.get_ref().id).map_err(SongError::from)?;
         let who = Requester::of(request.extensions());
+        let checked_percent =
+            self.blobs.preparations().find(&id).map_or(0, |progress| progress.checked_percent());
         if let Some(upload) = owes_proof(&who, id, request.metadata().contains_key(AS_OWN_METADATA))
         {
             who.expect_upload(0).await?;
             let held = self.blobs.have(&id).err().unwrap_or(u64::MAX);
             let offset = self.proofs.sent(upload).min(held);
-            return Ok(Response::new(HaveReply { track: None, offset }));
+            return Ok(Response::new(HaveReply { track: None, offset, checked_percent }));
         }
         let reply = match self.blobs.have(&id) {
-            Ok(track) => HaveReply { track: Some(track), offset: 0 },
-            Err(offset) => HaveReply { track: None, offset },
+            Ok(track) => HaveReply { track: Some(track), offset: 0, checked_percent: 0 },
+            Err(offset) => HaveReply { track: None, offset, checked_percent },
         };
         Ok(Response::new(reply))
     }

@@ -20,7 +20,9 @@ use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1::change_order::Kind;
 use jam_proto::wire::log::v1::{Caller, ChangeOrder, MoveRow, library_change};
 use jam_proto::wire::v1::order_server::Order;
-use jam_proto::wire::v1::{EditOrderReply, EditOrderRequest, OrderPage, Row, ShowOrderRequest};
+use jam_proto::wire::v1::{
+    EditOrderReply, EditOrderRequest, OrderPage, Preparation, Row, ShowOrderRequest,
+};
 use tokio::sync::Mutex;
 use tonic::{Request, Response, Status};
 
@@ -28,7 +30,7 @@ use self::page::View;
 use self::recent::Recent;
 use super::catalog::page;
 use super::changes::{operation, viewer};
-use super::queueing::{Queueing, expect_playable, seed};
+use super::queueing::{Queueing, Wait, expect_playable, seed};
 
 /// An edit is prepared again after a copy, and when somebody else changed the list meanwhile.
 const ATTEMPTS_MAX: usize = 6;
@@ -80,11 +82,11 @@ impl Order for OrderService {
             asked.request = hex::encode(rand::random::<[u8; 16]>());
         }
         let caller = self.queueing.changes.caller(&who, &asked.user, &asked.request)?;
+        let Queueing { waits, sources, .. } = &self.queueing;
+        let mut wait = waits.resume(sources, &caller, asked.report_progress);
         for _ in 0..ATTEMPTS_MAX {
-            if let Some((Answer { revision, value }, song)) =
-                self.attempt(&who, &caller, &asked).await?
-            {
-                return Ok(Response::new(EditOrderReply { revision, song, count: value as u32 }));
+            if let Some(reply) = self.attempt(&who, &caller, &asked, &mut wait).await? {
+                return Ok(Response::new(reply));
             }
         }
         Err(ApiError::Unavailable("the list keeps changing; try again".to_owned()).into())
@@ -121,24 +123,32 @@ impl OrderService {
         who: &Requester,
         caller: &Caller,
         asked: &EditOrderRequest,
-    ) -> Result<Option<(Answer, Option<Row>)>, ApiError> {
+        wait: &mut Wait<'_>,
+    ) -> Result<Option<EditOrderReply>, ApiError> {
         let (changes, queueing) = (&self.queueing.changes, self.queueing.clone());
         let state = changes.current().await?;
         if let Some(first) = state.answer_to(caller) {
-            return Ok(Some((first, None)));
+            return Ok(Some(edited(first, None)));
         }
         let view = self.view(state, who, &asked.room, &asked.user).await?;
         let (sender, asked) = (caller.clone(), asked.clone());
         let prepared = changes.compute(move || prepare(&queueing, view, sender, &asked)).await??;
         if let Some(item) = prepared.uncopied {
-            return self.queueing.sources.copy(item).await.map(|_| None);
+            let Some(percent) = wait.copy(item).await? else { return Ok(None) };
+            let title = prepared.song.map(|song| song.title).unwrap_or_default();
+            let preparing = Some(Preparation { title, percent });
+            return Ok(Some(EditOrderReply { preparing, ..EditOrderReply::default() }));
         }
         let kind = library_change::Kind::ChangeOrder(prepared.change);
         match changes.propose(operation(Some(caller.clone()), kind)).await {
             Err(error) if error.code() == ErrorCode::Unavailable => Ok(None),
-            answer => Ok(Some((answer?, prepared.song))),
+            answer => Ok(Some(edited(answer?, prepared.song))),
         }
     }
+}
+
+fn edited(answer: Answer, song: Option<Row>) -> EditOrderReply {
+    EditOrderReply { revision: answer.revision, song, count: answer.value as u32, preparing: None }
 }
 
 fn prepare(

@@ -1,6 +1,7 @@
 //! Queues a song, or the first of many. The song is on a majority of the nodes before its entry is proposed.
 
 mod several;
+mod waiting;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
 use jam_proto::command::Rejection;
-use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{GroupKind, Item, ItemId, ItemState, Selection, Viewer, in_play_order};
@@ -18,9 +19,11 @@ use jam_proto::shard::{Answer, Shard};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{Caller, CursorPlan, QueueItem};
-use jam_proto::wire::v1::{QueueReply, QueueRequest};
+use jam_proto::wire::v1::{Preparation, QueueReply, QueueRequest};
 use tokio::time::Instant;
 
+pub use self::waiting::Waits;
+pub(super) use self::waiting::{Wait, is_temporary};
 use super::changes::{Changes, operation, viewer};
 use super::members::Members;
 use super::rows;
@@ -37,6 +40,13 @@ pub struct Queueing {
     pub changes: Changes,
     pub sources: Arc<Sources>,
     pub members: Arc<Members>,
+    pub waits: Arc<Waits>,
+}
+
+enum Begun {
+    Queued(Answer, ItemId),
+    /// Nothing was queued yet, and the copy has reached this percentage.
+    Copying(ItemId, u32),
 }
 
 /// How a selection can begin.
@@ -78,6 +88,7 @@ impl Queueing {
         let (planner, members, now) =
             (viewer.clone(), self.members.clone(), self.changes.clock.now());
         let room = code.clone();
+        let wait = self.waits.resume(&self.sources, &caller, request.report_progress);
         let plan = move || {
             let mut start = Start::of(&state, &members, &planner, &request)?;
             if start.is_list && earlier.is_none() {
@@ -89,7 +100,10 @@ impl Queueing {
         let mut reply = start.as_ref().map(|start| start.reply.clone()).unwrap_or_default();
         let (answer, item) = match earlier {
             Some(answer) => (answer, None),
-            None => self.begin(&caller, start?).await.map(|(answer, item)| (answer, Some(item)))?,
+            None => match self.begin(&caller, start?, wait).await? {
+                Begun::Queued(answer, item) => (answer, Some(item)),
+                Begun::Copying(item, percent) => return Ok(self.preparing(&viewer, item, percent)),
+            },
         };
         let (state, entry) = (self.changes.group.read(Shard::clone), EntryId(answer.value));
         describe_rows(&state, &code, entry, &mut reply);
@@ -105,28 +119,42 @@ impl Queueing {
         })
     }
 
-    async fn begin(&self, caller: &Caller, start: Start) -> Result<(Answer, ItemId), ApiError> {
+    fn preparing(&self, viewer: &Viewer, item: ItemId, percent: u32) -> QueueReply {
+        let state = self.changes.group.read(Shard::clone);
+        let title = state.item_for(viewer, item).map(|it| it.details().title).unwrap_or_default();
+        QueueReply { preparing: Some(Preparation { title, percent }), ..QueueReply::default() }
+    }
+
+    async fn begin(
+        &self,
+        caller: &Caller,
+        start: Start,
+        mut wait: Wait<'_>,
+    ) -> Result<Begun, ApiError> {
         let op = |queue: &Kind| operation(Some(caller.clone()), queue.clone());
         let mut failure = None;
+        wait.has_fallback = start.copied.is_some();
         for &(item, ref queue) in &start.attempts {
             // The trial comes first, so that somebody who may not add songs causes no copy.
             let tried = self.changes.try_out(self.changes.group.read(Shard::clone), op(queue));
             let copied = match tried {
-                Err(error) if error.code() == ErrorCode::NotCopied => {
-                    self.sources.copy(item).await.map(drop)
-                }
-                tried => Ok(tried.map(drop)?),
+                Err(error) if error.code() == ErrorCode::NotCopied => wait.copy(item).await,
+                tried => Ok(tried.map(|_| None)?),
             };
             match copied {
-                Ok(()) => return Ok((self.changes.propose(op(queue)).await?, item)),
+                Ok(None) => return Ok(Begun::Queued(self.changes.propose(op(queue)).await?, item)),
+                Ok(Some(percent)) => return Ok(Begun::Copying(item, percent)),
                 Err(error) => failure = Some(error),
             }
-            if failure.as_ref().is_some_and(is_temporary) && !self.sources.is_passed_over(item) {
+            let may_pass = failure.as_ref().is_some_and(is_temporary);
+            if wait.has_given_up() || may_pass && !self.sources.is_passed_over(item) {
                 break;
             }
         }
         match (start.copied, failure) {
-            (Some((item, queue)), _) => Ok((self.changes.commit(op(&queue)).await?, item)),
+            (Some((item, queue)), _) => {
+                Ok(Begun::Queued(self.changes.commit(op(&queue)).await?, item))
+            }
             // Whatever became of the copy, nothing was queued.
             (None, None | Some(ApiError::Unknown)) => Err(ApiError::Unavailable(
                 "the song is still being copied to the nodes; try again".to_owned(),
@@ -134,18 +162,6 @@ impl Queueing {
             (None, Some(error)) => Err(error),
         }
     }
-}
-
-/// Whether a copy failed for a reason other than its file.
-pub(super) fn is_temporary(error: &ApiError) -> bool {
-    error.kind() != ErrorKind::Refused
-        || matches!(
-            error.code(),
-            ErrorCode::TooFewCopies
-                | ErrorCode::DiskFull
-                | ErrorCode::Incomplete
-                | ErrorCode::TracksFull
-        )
 }
 
 impl Start {

@@ -25,6 +25,7 @@ mod obstacle;
 mod overlap;
 mod peers;
 mod prepare;
+mod progress;
 mod relay;
 mod remote;
 mod root;
@@ -40,8 +41,9 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use futures_util::future::join_all;
 use jam_link::ChannelPool;
-use jam_proto::library::SourceId;
+use jam_proto::library::{ItemId, SourceId};
 use jam_songs::blobs::Blobs;
+use jam_songs::progress::Preparations;
 use tokio::time::Instant;
 
 pub use self::batch::folder_change;
@@ -61,6 +63,7 @@ pub struct Sources {
     folders: Vec<Folder>,
     channels: ChannelPool,
     copies: copy::Running,
+    preparations: Preparations<ItemId>,
     sounds: relay::OpenSounds,
     thumbnails: covers::Thumbnails,
     upgrade_deadline: OnceLock<Instant>,
@@ -79,6 +82,7 @@ impl Sources {
             folders: folders.iter().map(|it| Folder::new(world, it, data)).collect(),
             channels: peers::channels(world),
             copies: copy::Running::default(),
+            preparations: Preparations::default(),
             sounds: relay::OpenSounds::default(),
             thumbnails: covers::Thumbnails::default(),
             upgrade_deadline: OnceLock::new(),

@@ -8,11 +8,11 @@ use jam_engine::disk::space::Promise;
 use jam_engine::disk::temp_file::TempFile;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::quality::Quality;
-use jam_proto::wire::v1::{Derived, Track};
+use jam_proto::wire::v1::{Derived, Loudness, Track};
 
 use super::lock::LockKind;
 use super::throttle::Urgency;
-use super::{Blobs, SongError};
+use super::{Blobs, SongError, has_hash};
 use crate::ingest::{self, Found};
 use crate::packs::{Rendition, is_rendition};
 
@@ -85,6 +85,25 @@ impl Blobs {
         let bytes = track.bytes;
         let found = self.heavy(move || Ok(ingest::ingest(file, id, bytes, "")?.1)).await?;
         self.keep_found(found).await
+    }
+
+    /// Decodes all of a committed song for its loudness. `None`: it is silent.
+    pub(crate) async fn measure(
+        self: &Arc<Self>,
+        id: TrackId,
+    ) -> Result<Option<Loudness>, SongError> {
+        let hash = ContentHash::from(id);
+        let file = self.file(&hash).await.ok_or(SongError::NotHere(hash))?;
+        let blobs = self.clone();
+        let measure = move || {
+            if !has_hash(&file, &hash)? {
+                blobs.doubt(&hash);
+                return Err(SongError::NotHere(hash));
+            }
+            let bytes = file.len()?;
+            Ok(ingest::ingest(file, id, bytes, "")?.0.loudness)
+        };
+        self.heavy(measure).await
     }
 
     /// Promises room on the disk for so many more bytes.

@@ -4,9 +4,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use jam_engine::disk::temp_file::TempFile;
+use jam_engine::task::on_runtime::in_own_task;
 use jam_engine::task::request;
+use jam_proto::ids::ContentHash;
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::Track;
-use jam_world::Open;
+use jam_world::{File, Open};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tracing::field::display;
@@ -17,6 +20,7 @@ use super::lock::BlobLock;
 use super::{Blobs, Purpose, Received, SongError};
 use crate::ingest::{self, Found};
 use crate::packs;
+use crate::progress::Stage;
 
 /// An upload that is a song.
 pub(super) struct Judged {
@@ -89,17 +93,22 @@ impl Blobs {
         let lock = self.world.awaited(move || lock.verify().map(|()| lock)).await??;
         let ahead =
             (purpose == Purpose::Wanted).then(|| self.copy_ahead(&lock, bytes)).transpose()?;
-        let early = match early {
+        let progress = self.preparations.begin(id);
+        let disk = self.world.disk.clone();
+        let path = lock.path();
+        let file = self.world.try_blocking(move || disk.open(&path, Open::Read)).await?;
+        let estimated = self.estimate(&start, file.clone()).await?;
+        let known = match early.filter(|_| estimated.is_none()) {
             Some(early) => early.found().await,
-            None => None,
+            None => estimated,
         };
-        let (world, packs) = (self.world.clone(), self.packs.clone());
+        let packs = self.packs.clone();
         let judge = move || {
-            let file = world.disk.open(&lock.path(), Open::Read)?;
-            let ingest = || ingest::ingest(file.clone(), start.id, bytes, &start.file_name);
-            let judged = early.map_or_else(ingest, Ok).map_err(SongError::from);
+            let decoded = progress.watch(Stage::DECODE, file.clone());
+            let ingest = || ingest::ingest(decoded, start.id, bytes, &start.file_name);
+            let judged = known.map_or_else(ingest, Ok).map_err(SongError::from);
             let cut = judged.and_then(|song| {
-                let pack = packs::cut_new(&packs, file.clone(), &song.0)?;
+                let pack = packs::cut_new(&packs, progress.watch(Stage::CUT, file), &song.0)?;
                 Ok((song, pack))
             });
             if let Err(SongError::Unsupported(_)) = &cut {
@@ -114,5 +123,49 @@ impl Blobs {
             (request::current().map(display), began.elapsed().as_millis() as u64);
         tracing::info!(request, song = %id, bytes, took_ms, "checked and decoded a song");
         Ok(Judged { lock, song, pack, ahead })
+    }
+
+    /// For bytes that came before, and were not committed then, or were forgotten since.
+    pub(super) async fn inspect_held(
+        self: &Arc<Self>,
+        start: &Received,
+    ) -> Result<Option<(Track, Found)>, SongError> {
+        match self.store.held(&start.id.into()) {
+            Some(_) => in_own_task(self.clone().inspect_in_turn(start.clone())).await,
+            None => Ok(None),
+        }
+    }
+
+    async fn inspect_in_turn(
+        self: Arc<Self>,
+        start: Received,
+    ) -> Result<Option<(Track, Found)>, SongError> {
+        let hash = ContentHash::from(start.id);
+        let _permit = self.inspecting.acquire().await.map_err(|_| SongError::Busy)?;
+        let Some(bytes) = self.pin(hash).await? else { return Ok(None) };
+        if bytes != start.bytes {
+            return Err(SongError::Invalid(format!("the song with this hash has {bytes} bytes")));
+        }
+        let file = self.world.disk.open(&self.store.place(&hash), Open::Read)?;
+        if let Some(song) = self.estimate(&start, file.clone()).await? {
+            return Ok(Some(song));
+        }
+        let file = self.preparations.begin(start.id).watch(Stage::DECODE, file);
+        let inspect = move || Ok(ingest::ingest(file, start.id, bytes, &start.file_name)?);
+        self.world.awaited(inspect).await?.map(Some)
+    }
+
+    /// What a long song is, without decoding all of it, if the cluster can correct its loudness later.
+    async fn estimate(
+        &self,
+        start: &Received,
+        file: Arc<dyn File>,
+    ) -> Result<Option<(Track, Found)>, SongError> {
+        if self.cluster.state().is_none_or(|state| state.level() < FeatureLevel::MASTERED) {
+            return Ok(None);
+        }
+        let file = self.preparations.begin(start.id).watch(Stage::ESTIMATE, file);
+        let Received { id, bytes, file_name, .. } = start.clone();
+        Ok(self.world.awaited(move || ingest::estimate(file, id, bytes, &file_name)).await?)
     }
 }

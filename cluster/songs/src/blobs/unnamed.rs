@@ -15,6 +15,49 @@ use tokio::time::timeout;
 use super::lock::BlobLock;
 use super::upload::{Added, Pace, Received, TURN_TIMEOUT};
 use super::{Blobs, LockKind, Origin, SongError};
+use crate::progress::{Progress, Stage};
+
+/// What a piece of an upload has brought.
+pub enum Piece {
+    /// The file has so many bytes now.
+    Held(u64),
+    Last(Box<WholeFile>),
+}
+
+/// An upload whose pieces have all arrived.
+pub struct WholeFile {
+    blobs: Arc<Blobs>,
+    lock: BlobLock,
+    start: Received,
+}
+
+impl WholeFile {
+    /// Returns once the song is committed. `cover` is for a file that contains none.
+    pub async fn commit(
+        self,
+        cover: Option<Cover>,
+        progress: Arc<Progress>,
+    ) -> Result<(Track, Details), SongError> {
+        let Self { blobs, lock, start } = self;
+        let bytes = start.bytes;
+        let disk = blobs.world.disk.clone();
+        let hashed = progress.clone();
+        let identify = move || {
+            let file = disk.open(&lock.path(), Open::Read)?;
+            let mut hasher = blake3::Hasher::new();
+            hasher.update_reader(Cursor::new(hashed.watch(Stage::HASH, file.clone())))?;
+            let source = jam_media::source(Cursor::new(file), bytes);
+            // The inspection that follows explains an unreadable file.
+            let tags =
+                read_header(source, Limits { secs_max: SONG_SECS_MAX }).unwrap_or_default().details;
+            Ok((lock, TrackId(hasher.finalize().into()), tags))
+        };
+        let (lock, id, tags) = blobs.blocking(identify).await?;
+        blobs.preparations.insert(id, &progress);
+        let added = blobs.adopt(lock, id, Received { offset: bytes, ..start }, cover).await?;
+        Ok((added.track, tags))
+    }
+}
 
 impl Blobs {
     /// Takes a song of so many `bytes`, and returns once it is committed. What breaks off can't be gone on with.
@@ -31,35 +74,20 @@ impl Blobs {
         self.adopt(unnamed, id, start, None).await
     }
 
-    /// Appends a piece to the unfinished file `start.id`, unless it begins elsewhere than at the file's end. Returns the file's
-    /// length, and its committed track once it is complete.
-    /// `cover` is asked after the last piece, for a file that contains none.
+    /// Appends a piece to the unfinished file `start.id`, unless it begins elsewhere than at the file's end.
     #[doc(hidden)]
     pub async fn upload_piece<E>(
         self: &Arc<Self>,
         start: Received,
         data: impl Stream<Item = Result<Bytes, E>> + Unpin,
-        cover: impl FnOnce() -> Option<Cover>,
-    ) -> Result<(u64, Option<(Track, Details)>), SongError> {
+    ) -> Result<Piece, SongError> {
         start.check()?;
         let lock = self.receive_piece(&start, data).await?;
         let held = lock.length();
         if held < start.bytes {
-            return Ok((held, None));
+            return Ok(Piece::Held(held));
         }
-        let disk = self.world.disk.clone();
-        let identify = move || {
-            let (file, mut hasher) = (disk.open(&lock.path(), Open::Read)?, blake3::Hasher::new());
-            hasher.update_reader(Cursor::new(file.clone()))?;
-            let source = jam_media::source(Cursor::new(file), held);
-            // The inspection that follows explains an unreadable file.
-            let tags =
-                read_header(source, Limits { secs_max: SONG_SECS_MAX }).unwrap_or_default().details;
-            Ok((lock, TrackId(hasher.finalize().into()), tags))
-        };
-        let (lock, id, tags) = self.blocking(identify).await?;
-        let added = self.adopt(lock, id, Received { offset: held, ..start }, cover()).await?;
-        Ok((held, Some((added.track, tags))))
+        Ok(Piece::Last(Box::new(WholeFile { blobs: self.clone(), lock, start })))
     }
 
     async fn receive_piece<E>(

@@ -12,7 +12,6 @@ use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::{CHUNK_BYTES_MAX, SONG_BYTES_MAX, TAG_BYTES_MAX};
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1::{FetchRequest, Track};
-use jam_world::Open;
 use tokio::time::{Instant, timeout};
 use tonic::Status;
 use tracing::field::display;
@@ -187,6 +186,7 @@ impl Blobs {
             return Ok(Added { track, missing_frames: 0 });
         }
         self.expect_store()?;
+        let _progress = self.preparations.begin(start.id);
         // What is copied ahead stays until the others hold it.
         let ((mut track, mut found), _ahead) = match self.inspect_held(&start).await? {
             Some(inspected) => (inspected, None),
@@ -289,32 +289,6 @@ impl Blobs {
             return Err(SongError::Incomplete { held, bytes });
         }
         Ok((lock, early))
-    }
-
-    /// For bytes that came before, and were not committed then, or were forgotten since.
-    async fn inspect_held(
-        self: &Arc<Self>,
-        start: &Received,
-    ) -> Result<Option<(Track, Found)>, SongError> {
-        match self.store.held(&start.id.into()) {
-            Some(_) => in_own_task(self.clone().inspect_in_turn(start.clone())).await,
-            None => Ok(None),
-        }
-    }
-
-    async fn inspect_in_turn(
-        self: Arc<Self>,
-        start: Received,
-    ) -> Result<Option<(Track, Found)>, SongError> {
-        let hash = ContentHash::from(start.id);
-        let _permit = self.inspecting.acquire().await.map_err(|_| SongError::Busy)?;
-        let Some(bytes) = self.pin(hash).await? else { return Ok(None) };
-        if bytes != start.bytes {
-            return Err(SongError::Invalid(format!("the song with this hash has {bytes} bytes")));
-        }
-        let file = self.world.disk.open(&self.store.place(&hash), Open::Read)?;
-        let inspect = move || Ok(ingest::ingest(file, start.id, bytes, &start.file_name)?);
-        self.world.awaited(inspect).await?.map(Some)
     }
 
     /// The bytes of a committed song, from here or, if they are not here yet, straight from a node that has

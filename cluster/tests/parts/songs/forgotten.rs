@@ -64,7 +64,7 @@ async fn a_forgotten_song_goes_everywhere_and_may_come_again() {
             node.until_collected(id.track()).await;
         }
         assert_eq!(node.figure("jam_songs"), 0);
-        assert_eq!(node.have(id).await, HaveReply { track: None, offset: 0 });
+        assert_eq!(node.have(id).await, HaveReply { track: None, offset: 0, checked_percent: 0 });
     }
     let gone = three[1].fetch(id, 0, 0).await.expect_err("forgotten");
     assert_eq!(error_of(&gone), Some("track_gone"));

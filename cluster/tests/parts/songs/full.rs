@@ -17,7 +17,7 @@ use super::trio::{Node, Nodes, error_of, id_of, song};
 
 /// Nobody sees anything of the song, but for `held` bytes that wait to be gone on with.
 async fn has_nothing_but(node: &Node, id: TrackId, held: u64) {
-    assert_eq!(node.have(id).await, HaveReply { track: None, offset: held });
+    assert_eq!(node.have(id).await, HaveReply { track: None, offset: held, checked_percent: 0 });
     assert!(!node.has(id) && !node.file(id).exists());
     let gone = node.fetch(id, 0, 0).await.expect_err("it is not committed");
     assert_eq!(error_of(&gone), Some("track_gone"));
@@ -200,7 +200,10 @@ async fn without_room_at_a_majority_nothing_is_visible_and_no_byte_is_sent_twice
     disk.leave(100_001);
     let refused = one.send(&song, 0, usize::MAX).await.expect_err("one copy is no majority");
     assert_eq!((refused.code(), error_of(&refused)), (Code::Unavailable, Some("no_quorum")));
-    assert_eq!(one.have(id).await, HaveReply { track: None, offset: song.len() as u64 });
+    assert_eq!(
+        one.have(id).await,
+        HaveReply { track: None, offset: song.len() as u64, checked_percent: 0 }
+    );
     has_nothing_but(&two, id, 0).await;
 
     disk.fill(false);

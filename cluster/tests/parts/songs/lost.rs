@@ -100,7 +100,7 @@ async fn a_lost_song_is_taken_again() {
     lose(&three, id).await;
     assert_eq!(three[1].have(id).await.track, Some(track.clone()), "the log still has it");
     nodes.registry.lost.lock().expect("no panic").insert(id);
-    assert_eq!(three[1].have(id).await, HaveReply { track: None, offset: 0 });
+    assert_eq!(three[1].have(id).await, HaveReply { track: None, offset: 0, checked_percent: 0 });
 
     assert_eq!(three[1].send(&song, 0, usize::MAX).await.expect("taken again"), track);
     assert_eq!(three[1].have(id).await.track, Some(track));

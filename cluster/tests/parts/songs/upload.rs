@@ -13,7 +13,7 @@ async fn a_song_reaches_every_node() {
     let (one, two, three) = (nodes.start(1).await, nodes.start(2).await, nodes.start(3).await);
     let song = song(1);
     let id = id_of(&song);
-    assert_eq!(one.have(id).await, HaveReply { track: None, offset: 0 });
+    assert_eq!(one.have(id).await, HaveReply { track: None, offset: 0, checked_percent: 0 });
 
     let track = one.send(&song, 0, usize::MAX).await.expect("taken");
     assert_eq!((track.frames, track.sample_rate, track.channels), (4 * 44_100, 44_100, 2));
@@ -48,7 +48,7 @@ async fn an_upload_goes_on_where_it_stopped() {
     let cut = one.send(&song, 0, 200_000).await.expect_err("incomplete");
     assert_eq!((cut.code(), error_of(&cut)), (Code::Aborted, Some("incomplete")));
     let held = one.have(id).await;
-    assert_eq!(held, HaveReply { track: None, offset: 200_000 });
+    assert_eq!(held, HaveReply { track: None, offset: 200_000, checked_percent: 0 });
     assert_eq!(two.have(id).await.offset, 0, "only that node has it");
     let gone = one.fetch(id, 0, 0).await.expect_err("visible to nobody");
     assert_eq!(error_of(&gone), Some("track_gone"));
@@ -71,7 +71,10 @@ async fn without_a_majority_nothing_is_visible_and_the_bytes_stay() {
 
     let refused = one.send(&song, 0, usize::MAX).await.expect_err("alone");
     assert_eq!((refused.code(), error_of(&refused)), (Code::Unavailable, Some("no_quorum")));
-    assert_eq!(one.have(id).await, HaveReply { track: None, offset: song.len() as u64 });
+    assert_eq!(
+        one.have(id).await,
+        HaveReply { track: None, offset: song.len() as u64, checked_percent: 0 }
+    );
     assert_eq!(
         error_of(&one.fetch(id, 0, 0).await.expect_err("not committed")),
         Some("track_gone")

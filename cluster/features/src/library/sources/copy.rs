@@ -22,6 +22,7 @@ use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{ItemDetails, SetCopy, VerifiedCopy, folder_change};
 use jam_proto::wire::peer::v1::{SourceItem, SourceItems};
 use jam_songs::blobs::{Purpose, Received, SongError};
+use jam_songs::progress::{Progress, Stage};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
@@ -107,6 +108,7 @@ impl Sources {
 
     /// A file that was retagged or moved since the last scan is found by another scan.
     async fn make_copy(&self, item: ItemId, purpose: Purpose) -> Result<TrackId, ApiError> {
+        let progress = self.preparations.begin(item);
         for _ in 0..2 {
             let state = self.changes.current().await.map_err(unavailable)?;
             let (folder, song) = self.locate_here(&state, item)?;
@@ -123,7 +125,7 @@ impl Sources {
             drop(state);
             let copied = tokio::select! {
                 biased;
-                copied = self.ingest_retrying(purpose, folder, known, &song) => copied,
+                copied = self.ingest_retrying(purpose, folder, known, &song, &progress) => copied,
                 () = folder.until(|state| state.active.is_none()) => return Err(not_responding()),
             };
             match copied {
@@ -201,10 +203,11 @@ impl Sources {
         folder: &Folder,
         known: Option<TrackId>,
         song: &ItemDetails,
+        progress: &Arc<Progress>,
     ) -> Result<TrackId, Failure> {
         let began = Instant::now();
         loop {
-            match self.ingest(purpose, folder, known, song.clone()).await {
+            match self.ingest(purpose, folder, known, song.clone(), progress).await {
                 Err(Failure::Unreadable(_)) if began.elapsed() < READ_RETRY_TIME => {}
                 ingested => return ingested,
             }
@@ -216,6 +219,7 @@ impl Sources {
         &self,
         folder: &Folder,
         song: ItemDetails,
+        progress: Arc<Progress>,
     ) -> Result<Prepared, Failure> {
         if let Some(server) = &folder.server {
             let mut prepared = Box::pin(self.download(folder, server, &song)).await?;
@@ -223,8 +227,10 @@ impl Sources {
             return Ok(prepared);
         }
         let blobs = self.blobs.clone();
-        let prepared =
-            folder.root.clone().run(Lane::Serve, move |root| prepare(root, &blobs, &song));
+        let prepared = folder
+            .root
+            .clone()
+            .run(Lane::Serve, move |root| prepare(root, &blobs, &song, &progress));
         prepared.await.map_err(|error| Failure::Temporary(error.to_string()))?
     }
 
@@ -235,16 +241,19 @@ impl Sources {
         folder: &Folder,
         known: Option<TrackId>,
         song: ItemDetails,
+        progress: &Arc<Progress>,
     ) -> Result<TrackId, Failure> {
         let path = song.file.as_ref().map_or(&[][..], |file| &file.path);
         let file_name = cut_tag(names::display(walk::name(stamp::path(path))));
-        let prepared = self.prepare_copy(folder, song).await?;
+        let prepared = self.prepare_copy(folder, song, progress.clone()).await?;
         if let Some(copy) = known
             && self.sounds_like(&prepared, copy).await
         {
             return Ok(copy);
         }
         let Prepared { file, bytes, id, cover, scratch: _scratch } = prepared;
+        self.blobs.preparations().insert(id, progress);
+        let file = progress.watch(Stage::COPY, file);
         let root = folder.root.clone();
         let chunks = stream::iter((0..bytes).step_by(CHUNK_BYTES_MAX)).then(move |at| {
             let file = file.clone();

@@ -46,7 +46,7 @@ impl Sources {
         let Some(copy) = old.track.filter(|it| !state.is_lost(it) && old.track != new.track) else {
             return true;
         };
-        match self.prepare_copy(folder, new.details()).await {
+        match self.prepare_copy(folder, new.details(), Default::default()).await {
             Ok(file) => self.sounds_like(&file, copy).await,
             Err(_) => false,
         }

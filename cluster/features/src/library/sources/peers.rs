@@ -11,7 +11,8 @@ use jam_proto::library::ItemId;
 use jam_proto::wire::peer::v1::source_files_client::SourceFilesClient;
 use jam_proto::wire::peer::v1::source_files_server::{SourceFiles, SourceFilesServer};
 use jam_proto::wire::peer::v1::{
-    CopiedItem, ScanReportRequest, ScanReports, SoundChunk, SoundRequest, SourceItem, SourceItems,
+    CopiedItem, CopyProgress, ScanReportRequest, ScanReports, SoundChunk, SoundRequest, SourceItem,
+    SourceItems,
 };
 use jam_proto::wire::v1::{CoverReply, SongLyrics};
 use jam_world::World;
@@ -86,6 +87,14 @@ impl SourceFiles for Service {
     ) -> Result<Response<CopiedItem>, Status> {
         let track = self.0.copy_here(ItemId(self.admit(request)?.item)).await?;
         Ok(Response::new(CopiedItem { track: track.to_wire().into() }))
+    }
+
+    async fn report_copy(
+        &self,
+        request: Request<SourceItem>,
+    ) -> Result<Response<CopyProgress>, Status> {
+        let percent = self.0.copied_percent_here(ItemId(self.admit(request)?.item));
+        Ok(Response::new(CopyProgress { percent }))
     }
 
     async fn read_sound(

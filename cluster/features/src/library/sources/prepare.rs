@@ -9,6 +9,7 @@ use jam_media::{Cover, Details, Refusal, SECTORS_PER_SEC};
 use jam_proto::ids::TrackId;
 use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_songs::blobs::Blobs;
+use jam_songs::progress::{Progress, Stage};
 use jam_world::{Cursor, File, Open};
 
 use super::headers::IMAGE_LIMITS;
@@ -142,11 +143,17 @@ fn part_to_convert(file: &ItemFile) -> (u32, Option<u32>) {
     (from_secs, end_secs.map(|end_secs| end_secs.saturating_sub(from_secs)))
 }
 
-pub(super) fn prepare(root: &Root, blobs: &Blobs, song: &ItemDetails) -> Result<Prepared, Failure> {
+pub(super) fn prepare(
+    root: &Root,
+    blobs: &Blobs,
+    song: &ItemDetails,
+    progress: &Arc<Progress>,
+) -> Result<Prepared, Failure> {
     let indexed = song.file.as_ref().ok_or(Failure::Changed)?;
     let mut hasher = blake3::Hasher::new();
     let hashed = extract(root, blobs, song).and_then(|(file, scratch)| {
-        hasher.update_reader(Cursor::new(file.clone())).map_err(Failure::of_file)?;
+        let watched = progress.watch(Stage::HASH, file.clone());
+        hasher.update_reader(Cursor::new(watched)).map_err(Failure::of_file)?;
         Ok((file, scratch))
     });
     // A file that was replaced meanwhile may have looked damaged.

@@ -1,0 +1,84 @@
+//! Songs that take long to prepare.
+
+use bytes::Bytes;
+use futures_util::stream;
+use jam_proto::command::{Command, RoomCommand};
+use jam_proto::ids::{RoomCode, SessionId};
+use jam_proto::limits::CHUNK_BYTES_MAX;
+use jam_proto::wire::v1::library_client::LibraryClient;
+use jam_proto::wire::v1::rooms_client::RoomsClient;
+use jam_proto::wire::v1::songs_client::SongsClient;
+use jam_proto::wire::v1::{
+    HaveRequest, OpenSessionRequest, Preparation, QueueRequest, UploadChunk, UploadStart,
+};
+
+use super::disk::Fault;
+use super::folder::Music;
+use super::node::Node;
+use crate::cluster::{channel, wait};
+
+async fn create_room(node: &Node) -> RoomCode {
+    let rooms = RoomsClient::new(channel(&node.address));
+    let session = SessionId([1; 16]);
+    let open =
+        OpenSessionRequest { session: session.to_wire(), user: "ann".into(), deadline_ms: 0 };
+    wait("a session", async || rooms.clone().open_session(open.clone()).await.ok()).await;
+    let room = RoomCode::from_random(1);
+    let command = Command::Create { name: "a room".to_owned() };
+    let create = RoomCommand { session, number: 1, room: room.clone(), command };
+    wait("a room", async || rooms.clone().submit(create.to_request(0)).await.ok()).await;
+    room
+}
+
+#[tokio::test]
+async fn a_slow_copy_is_answered_with_progress_until_its_song_is_queued() {
+    let music = Music::new();
+    music.put("mixes/1.wav", 1, "TIT2=Night Mix");
+    let node = Node::start(&[&music.flag()]).await;
+    let request = QueueRequest {
+        room: create_room(&node).await.to_string(),
+        id: "song-1".into(),
+        request: "once".into(),
+        user: "ann".into(),
+        report_progress: true,
+        ..QueueRequest::default()
+    };
+    let library = LibraryClient::new(channel(&node.address));
+    let ask = async || Some(library.clone().queue(request.clone()).await.ok()?.into_inner());
+    node.disk.set(Fault::Hangs(music.path("mixes/1.wav")));
+    for _ in 0..2 {
+        let reply = wait("an answer", &ask).await;
+        let preparing = Preparation { title: "Night Mix".into(), percent: 0 };
+        assert_eq!((reply.entry, reply.preparing), (0, Some(preparing)));
+    }
+    node.disk.set(Fault::None);
+    let queued = wait("the entry", async || ask().await.filter(|it| it.preparing.is_none())).await;
+    assert_eq!((queued.entry, queued.frames), (1, 8000));
+}
+
+#[tokio::test]
+async fn a_long_song_is_accepted_with_its_exact_length_and_measured_afterwards() {
+    const PACKETS: usize = 70_000;
+    let music = Music::new();
+    music.put("1.wav", 1, "");
+    let node = Node::start(&[&music.flag()]).await;
+    // Half an hour of silence in MPEG-1 layer III.
+    let song = [&[0xff_u8, 0xfb, 0x10, 0xc0][..], &[0_u8; 100][..]].concat().repeat(PACKETS);
+    let id = blake3::hash(&song).as_bytes().to_vec();
+    let start = UploadStart { id: id.clone(), bytes: song.len() as u64, ..UploadStart::default() };
+    let mut chunks = vec![UploadChunk { start: Some(start), data: Bytes::new() }];
+    for data in song.chunks(CHUNK_BYTES_MAX) {
+        chunks.push(UploadChunk { start: None, data: Bytes::copy_from_slice(data) });
+    }
+    let songs = SongsClient::new(channel(&node.address));
+    let upload = async || songs.clone().upload(stream::iter(chunks.clone())).await.ok();
+    let track = wait("the upload", upload).await.into_inner().track.expect("a track");
+    assert_eq!((track.frames, track.estimated), (PACKETS as u64 * 1152, true));
+    assert!(track.loudness.is_some_and(|it| it.true_peak > 0), "{track:?}");
+
+    let measured = wait("the measurement", async || {
+        let have = songs.clone().have(HaveRequest { id: id.clone() }).await.ok()?;
+        have.into_inner().track.filter(|track| !track.estimated)
+    });
+    assert_eq!(measured.await.loudness, None);
+}
