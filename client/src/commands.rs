@@ -23,6 +23,7 @@ mod people;
 mod play;
 mod playlists;
 mod podcasts;
+mod preparation;
 mod progress;
 mod prompt;
 mod queue;

@@ -9,11 +9,12 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 use crate::print::output::Capture;
 use crate::print::text;
 use crate::songs::order::Plan;
+use crate::songs::upload::Stage;
 
 /// All fit into 80 columns.
 const READING: &str = "{prefix} {spinner} reading";
 const SENDING: &str = "{prefix} [{bar:16}] {decimal_bytes}/{decimal_total_bytes}, {eta} left";
-const STORING: &str = "{prefix} {spinner} sent; the nodes check and store it ({elapsed})";
+const STORING: &str = "{prefix} {spinner} sent; the nodes check and store it{msg} ({elapsed})";
 /// Columns for a song's name and place.
 const NAME: usize = 28;
 const TICK: Duration = Duration::from_millis(200);
@@ -99,6 +100,13 @@ impl SongBar {
         self.bytes = bytes;
     }
 
+    pub fn show(&self, stage: Stage) {
+        match stage {
+            Stage::Sent(at) => self.sent(at),
+            Stage::Checked(percent) => self.bar.set_message(format!(" {percent}%")),
+        }
+    }
+
     /// The cluster has so many of its bytes, or they are on their way.
     pub fn sent(&self, at: u64) {
         let last = self.sent.swap(at, Ordering::Relaxed);
@@ -129,6 +137,7 @@ impl SongBar {
 
     fn begin(&self, stage: &str) {
         self.bar.set_style(style(stage));
+        self.bar.set_message("");
         self.bar.reset_eta();
         self.bar.reset_elapsed();
     }
@@ -232,6 +241,8 @@ mod tests {
             let line = drawn(&bar, &terminal);
             assert!(line.contains(want) && line.starts_with("song.flac "), "{at}: {line}");
         }
+        bar.show(Stage::Checked(40));
+        assert!(drawn(&bar, &terminal).contains("store it 40% ("));
     }
 
     #[test]

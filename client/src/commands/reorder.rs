@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use super::edit::Editor;
 use super::once::{self, RequestId};
 use super::order::{read, show};
+use super::preparation::PreparationBar;
 use super::{View, queue};
 use crate::cli::target::Target;
 use crate::cli::{self, Options, OrderVerb};
@@ -167,17 +168,24 @@ impl OrderEditor<'_> {
         let [room, action, row, before] =
             [self.target.room.as_str(), action, row, before].map(str::to_owned);
         let user = self.options.user()?;
-        let asked = EditOrderRequest { room, action, row, before, request, user };
-        let sending =
-            once::send(self.options, &mut self.target.cluster, "the edit", async |node| {
-                node.service(OrderClient::new).edit(asked.clone()).await
-            });
-        let reply = sending.await.map_err(|failure| match failure.code() {
-            ErrorCode::Unimplemented => needs_upgrade(),
-            _ => failure,
-        })?;
-        self.target.used(None);
-        Ok(reply)
+        let asked =
+            EditOrderRequest { room, action, row, before, request, user, report_progress: true };
+        let mut bar = PreparationBar::new(self.options);
+        loop {
+            let sending =
+                once::send(self.options, &mut self.target.cluster, "the edit", async |node| {
+                    node.service(OrderClient::new).edit(asked.clone()).await
+                });
+            let reply = sending.await.map_err(|failure| match failure.code() {
+                ErrorCode::Unimplemented => needs_upgrade(),
+                _ => failure,
+            })?;
+            let Some(preparation) = &reply.preparing else {
+                self.target.used(None);
+                return Ok(reply);
+            };
+            bar.show(preparation);
+        }
     }
 
     fn show(&self, reply: &EditOrderReply, mut object: Value, done: String) {

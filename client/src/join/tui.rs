@@ -191,6 +191,7 @@ impl<'a> Tui<'a> {
                 room: target.room.to_string(),
                 user: user.name().to_owned(),
                 deadline: options.deadline,
+                preparing: Default::default(),
             },
             changing: None,
             submit: (commands.submit)(options, target),
@@ -242,6 +243,8 @@ impl<'a> Tui<'a> {
             self.tick_at = now + self.model.until_tick(TICK);
         }
         self.model.uploads = self.jobs.uploads();
+        self.model.changes.preparing =
+            self.sender.preparing.borrow().clone().filter(|_| self.changing.is_some());
         if let Some(entry) = self.model.sounding().entry {
             self.fetches.details(entry.track);
         }

@@ -1,6 +1,7 @@
 //! Sending a song's bytes to the cluster: only what it lacks, going on where an earlier attempt ended.
 
 use std::collections::BTreeSet;
+use std::convert::Infallible;
 use std::io::SeekFrom;
 use std::path::Path;
 use std::sync::Arc;
@@ -23,13 +24,24 @@ use tonic::metadata::MetadataValue;
 
 use crate::error::Failure;
 use crate::error::call_error::CallError;
-use crate::net::connection::ClusterConnection;
+use crate::net::connection::{ClusterConnection, NodeClient};
 use crate::print::text;
 use crate::songs::prepare::Prepared;
 
 /// Bytes in one message. Small enough for a progress bar that moves on a slow line.
 const CHUNK_BYTES: usize = 64 << 10;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// How often the node is asked how far it has checked a song.
+const CHECK_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How far an upload is.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Stage {
+    /// The cluster has so many bytes, or they are on their way.
+    Sent(u64),
+    /// All were sent, and the node has done this percentage of its work.
+    Checked(u32),
+}
 
 /// A song that the cluster holds, durably and on a majority.
 pub struct Uploaded {
@@ -84,13 +96,13 @@ async fn have_as(
 }
 
 /// Brings one file to the cluster, which must stay as it was before it was hashed. Gives up when for `patience` no byte got through;
-/// what has arrived by then is not sent again by the next run. `progress` hears how many bytes the cluster has. If a node's
+/// what has arrived by then is not sent again by the next run. `progress` hears how far it is. If a node's
 /// disk is full, `cluster` switches to another node.
 pub(crate) async fn upload(
     cluster: &mut ClusterConnection,
     song: &Prepared,
     patience: Duration,
-    progress: impl Fn(u64) + Send + Sync + 'static,
+    progress: impl Fn(Stage) + Send + Sync + 'static,
 ) -> Result<Uploaded, Failure> {
     let upload = Upload { song, progress: Arc::new(progress), sent: Arc::default() };
     let mut backoff = Backoff::default();
@@ -153,8 +165,7 @@ fn no_space(full: &BTreeSet<u64>, elsewhere: &str) -> Failure {
 /// A file on its way to the cluster.
 struct Upload<'a> {
     song: &'a Prepared,
-    /// Hears how many bytes the cluster has.
-    progress: Arc<dyn Fn(u64) + Send + Sync>,
+    progress: Arc<dyn Fn(Stage) + Send + Sync>,
     /// Bytes that went over the line, in all attempts.
     sent: Arc<AtomicU64>,
 }
@@ -175,6 +186,20 @@ impl Upload<'_> {
         self.sent.load(Ordering::Relaxed)
     }
 
+    /// Reports the node's progress once `all_sent` bytes were sent. A node of an earlier release reports none.
+    async fn follow_check(&self, node: NodeClient, all_sent: u64) -> Infallible {
+        loop {
+            sleep(CHECK_POLL_INTERVAL).await;
+            let request = wire::HaveRequest { id: self.song.id.to_wire() };
+            if self.bytes_sent() >= all_sent
+                && let Ok(have) = node.songs().have(request).await
+                && have.get_ref().checked_percent > 0
+            {
+                (self.progress)(Stage::Checked(have.get_ref().checked_percent));
+            }
+        }
+    }
+
     /// Asks what the cluster lacks of the file, and sends that.
     async fn attempt(
         &self,
@@ -183,7 +208,7 @@ impl Upload<'_> {
     ) -> Result<Attempt, Failure> {
         let have = have_as(cluster, self.song.id, self.song.as_own).await?;
         if let Some(track) = have.track {
-            (self.progress)(self.song.file.size());
+            (self.progress)(Stage::Sent(self.song.file.size()));
             let bytes_sent = self.bytes_sent();
             return Ok(Attempt::Done(Uploaded { track, bytes_sent, missing_ms: 0 }));
         }
@@ -193,6 +218,7 @@ impl Upload<'_> {
             offset: have.offset.min(self.song.file.size()),
             file_name: self.song.name.clone(),
         };
+        let all_sent = self.bytes_sent() + start.bytes - start.offset;
         // An older node would take the picture for the start of the song.
         let cover =
             self.song.cover.clone().filter(|_| cluster.status().level >= FeatureLevel::LIBRARY.0);
@@ -211,9 +237,14 @@ impl Upload<'_> {
         if cover.is_some() {
             request.metadata_mut().insert(COVER_METADATA, MetadataValue::from_static("1"));
         }
-        // No time limit: the node decodes all of a long song before it answers. A node that is gone is noticed by the
-        // connection's keep-alive.
-        let sent = cluster.door().songs().upload(request).await;
+        // No time limit: the node checks the song before it answers. A node that is gone is noticed by the connection's
+        // keep-alive.
+        let mut songs = cluster.door().songs();
+        let sent = tokio::select! {
+            biased;
+            sent = songs.upload(request) => sent,
+            never = self.follow_check(cluster.door(), all_sent) => match never {},
+        };
         // Whatever came of it then is about other bytes.
         self.song.file.check(&self.song.path)?;
         match sent {
@@ -258,12 +289,12 @@ async fn chunks(
     start: wire::UploadStart,
     cover: Bytes,
     sent: Arc<AtomicU64>,
-    progress: Arc<dyn Fn(u64) + Send + Sync>,
+    progress: Arc<dyn Fn(Stage) + Send + Sync>,
 ) -> std::io::Result<impl Stream<Item = wire::UploadChunk> + Send + 'static> {
     let mut file = File::open(path).await?;
     let at = start.offset;
     file.seek(SeekFrom::Start(at)).await?;
-    progress(at);
+    progress(Stage::Sent(at));
     // What a file has grown by meanwhile is no part of the song.
     let left = start.bytes.saturating_sub(at);
     let state = (file.take(left), Some(start), at);
@@ -282,7 +313,7 @@ async fn chunks(
             data.truncate(count);
             at += count as u64;
             sent.fetch_add(count as u64, Ordering::Relaxed);
-            progress(at);
+            progress(Stage::Sent(at));
             Some((wire::UploadChunk { start: None, data: Bytes::from(data) }, (file, None, at)))
         }
     }))

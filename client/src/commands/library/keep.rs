@@ -136,7 +136,7 @@ async fn send(
     bar.resize(song.file.size());
     let uploaded = loop {
         let bar = bar.clone();
-        match upload(cluster, &song, options.deadline, move |at| bar.sent(at)).await {
+        match upload(cluster, &song, options.deadline, move |stage| bar.show(stage)).await {
             Err(failure) if failure.code() == ErrorCode::TooFast => {
                 tokio::time::sleep(THROTTLED_PAUSE).await
             }

@@ -15,6 +15,7 @@ use crate::cli::{AddItems, Options};
 use crate::commands::catalog::Catalog;
 use crate::commands::once::{self, RequestId};
 use crate::commands::order;
+use crate::commands::preparation::PreparationBar;
 use crate::error::Failure;
 use crate::print::output::Output;
 use crate::print::{rows, text};
@@ -64,20 +65,27 @@ pub async fn add(
     request.close(outcome)
 }
 
-/// Sends a request, for this room and user.
+/// Sends a request, for this room and user, and shows the progress of a song that takes long to prepare.
 pub async fn queue(
     options: &Options,
     target: &mut Target,
     asked: QueueRequest,
 ) -> Result<QueueReply, Failure> {
-    let asked = QueueRequest { room: target.room.to_string(), user: options.user()?, ..asked };
-    let sending =
-        once::send(options, &mut target.cluster, "adding from the library", async |node| {
-            node.service(LibraryClient::new).queue(asked.clone()).await
-        });
-    let reply = sending.await?;
-    target.used(None);
-    Ok(reply)
+    let room = target.room.to_string();
+    let asked = QueueRequest { room, user: options.user()?, report_progress: true, ..asked };
+    let mut bar = PreparationBar::new(options);
+    loop {
+        let sending =
+            once::send(options, &mut target.cluster, "adding from the library", async |node| {
+                node.service(LibraryClient::new).queue(asked.clone()).await
+            });
+        let reply = sending.await?;
+        let Some(preparation) = &reply.preparing else {
+            target.used(None);
+            return Ok(reply);
+        };
+        bar.show(preparation);
+    }
 }
 
 /// The ids to queue. A dry run prints what they stand for.

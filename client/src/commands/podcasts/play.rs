@@ -4,7 +4,6 @@ use futures_util::FutureExt;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1 as wire;
-use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::podcasts_client::PodcastsClient;
 use serde_json::json;
 
@@ -14,7 +13,8 @@ use super::{show, transfer};
 use crate::cli::target::Target;
 use crate::cli::{PlayEpisodeArgs, SeekTo};
 use crate::commands::edit::Editor;
-use crate::commands::once;
+use crate::commands::library::room;
+use crate::commands::once::{self, RequestId};
 use crate::error::Failure;
 use crate::print::episodes::{chapter_at, progress};
 use crate::print::{rows, text};
@@ -40,19 +40,11 @@ pub(super) async fn play(service: &mut Service<'_>, args: &PlayEpisodeArgs) -> R
         user: options.user()?,
         ..Default::default()
     };
-    let queueing = once::change(
-        options,
-        &mut target.cluster,
-        "playing the episode",
-        &asked,
-        async |node, request| {
-            node.service(LibraryClient::new)
-                .queue(wire::QueueRequest { request, ..asked.clone() })
-                .await
-        },
-    );
-    let (wire::QueueReply { entry, replaced, .. }, mut object) = (queueing.await?, listed.json());
-    target.used(None);
+    let id = RequestId::open(options, &target.cluster, &("playing the episode", &asked))?;
+    let request = wire::QueueRequest { request: id.text.clone(), ..asked.clone() };
+    let queued = room::queue(options, &mut target, request).await;
+    let wire::QueueReply { entry, replaced, .. } = id.close(queued)?;
+    let mut object = listed.json();
     object["entry"] = entry.into();
     object["room"] = asked.room.into();
     let mut line = format!("{done} {}", rows::name(&listed.row));

@@ -118,7 +118,8 @@ pub(super) async fn keep(
     let progress = Progress::new(&plan, !service.output.is_json() && !service.options.quiet);
     let bar = progress.song(0, &text::clean(&new.title), song.file.size());
     let (moving, patience) = (bar.clone(), service.options.deadline);
-    let uploaded = upload(&mut service.cluster, &song, patience, move |at| moving.sent(at)).await;
+    let uploaded =
+        upload(&mut service.cluster, &song, patience, move |stage| moving.show(stage)).await;
     bar.end();
     uploaded?;
     let new = NewEpisode { track: song.id.to_string(), ..new };

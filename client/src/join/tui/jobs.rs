@@ -90,7 +90,7 @@ impl Jobs {
     pub fn uploads(&self) -> Vec<Upload> {
         let bars = self.captures.iter().filter_map(|capture| capture.upgrade()?.bar());
         let upload = |bar: indicatif::ProgressBar| Upload {
-            name: bar.prefix().trim_end().to_owned(),
+            name: format!("{}{}", bar.prefix().trim_end(), bar.message()),
             sent_bytes: bar.position(),
             bytes: bar.length().unwrap_or(0),
         };

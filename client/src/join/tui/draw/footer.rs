@@ -55,7 +55,11 @@ fn message(model: &Model, width: usize) -> Option<(Vec<String>, Style)> {
                 0 => String::new(),
                 more => format!(", and {more} more"),
             };
-            Some((vec![format!("◌ pending: {doing}{more}")], theme.warning))
+            let state = match &model.changes.preparing {
+                Some(preparation) => format!("preparing, {}%", preparation.percent),
+                None => "pending".to_owned(),
+            };
+            Some((vec![format!("◌ {state}: {doing}{more}")], theme.warning))
         }
         (Some((Tone::Done, words)), None) => Some((vec![format!("✓ {words}")], theme.good)),
         (Some((Tone::News, words)), None) => Some((vec![format!("• {words}")], theme.accent)),

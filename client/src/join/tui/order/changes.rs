@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::order_client::OrderClient;
-use jam_proto::wire::v1::{EditOrderRequest, QueueReply, QueueRequest};
+use jam_proto::wire::v1::{EditOrderRequest, Preparation, QueueReply, QueueRequest};
+use tokio::sync::watch;
 
 use crate::error::Failure;
 use crate::join::order::playing_from;
@@ -62,6 +63,8 @@ pub(in crate::join::tui) struct Changes {
     pub undo: Vec<Change>,
     /// The room's revision after the last change.
     pub answered: u64,
+    /// The song that the first change waits for.
+    pub preparing: Option<Preparation>,
 }
 
 impl Call {
@@ -118,12 +121,13 @@ pub(in crate::join::tui) struct Sender {
     pub room: String,
     pub user: String,
     pub deadline: Duration,
+    pub preparing: watch::Sender<Option<Preparation>>,
 }
 
 impl Sender {
     pub async fn send(mut self, change: Change) -> Result<Outcome, Failure> {
         self.cluster.allow_slow_answers();
-        self.cluster.extend(self.deadline);
+        self.preparing.send_replace(None);
         let (doing, mut words) = (change.doing(), change.done());
         let (mut row, mut before) =
             (change.call.row().unwrap_or_default().to_owned(), String::new());
@@ -158,8 +162,9 @@ impl Sender {
                 return Ok(Outcome { revision: reply.revision, words });
             }
         };
-        let Self { mut cluster, room, user, .. } = self;
+        let Self { mut cluster, room, user, deadline, preparing } = self;
         let asked = EditOrderRequest {
+            report_progress: true,
             room,
             action: action.to_owned(),
             row,
@@ -167,11 +172,18 @@ impl Sender {
             request: request_id(),
             user,
         };
-        let reply = cluster
-            .edit(&doing, &mut false, async |node, _| {
-                node.service(OrderClient::new).edit(asked.clone()).await
-            })
-            .await?;
+        let reply = loop {
+            cluster.extend(deadline);
+            let reply = cluster
+                .edit(&doing, &mut false, async |node, _| {
+                    node.service(OrderClient::new).edit(asked.clone()).await
+                })
+                .await?;
+            preparing.send_replace(reply.preparing.clone());
+            if reply.preparing.is_none() {
+                break reply;
+            }
+        };
         if action == "remove_group" && reply.count != 1 {
             words = format!(
                 "removed {} of {}",
@@ -184,12 +196,21 @@ impl Sender {
 
     async fn queue(&mut self, doing: &str, songs: QueueRequest) -> Result<QueueReply, Failure> {
         let (room, user) = (self.room.clone(), self.user.clone());
-        let asked = QueueRequest { room, user, request: request_id(), ..songs };
-        self.cluster
-            .edit(doing, &mut false, async |node, _| {
-                node.service(LibraryClient::new).queue(asked.clone()).await
-            })
-            .await
+        let request = request_id();
+        let asked = QueueRequest { room, user, request, report_progress: true, ..songs };
+        loop {
+            self.cluster.extend(self.deadline);
+            let reply = self
+                .cluster
+                .edit(doing, &mut false, async |node, _| {
+                    node.service(LibraryClient::new).queue(asked.clone()).await
+                })
+                .await?;
+            self.preparing.send_replace(reply.preparing.clone());
+            if reply.preparing.is_none() {
+                return Ok(reply);
+            }
+        }
     }
 }
 
