@@ -1,4 +1,4 @@
-// The page's uploads while some nodes have no space.
+// The page's uploads while some nodes have no space, or take long to check a song.
 
 import assert from 'node:assert/strict';
 import { File } from 'node:buffer';
@@ -39,4 +39,27 @@ test('an upload gives up when no node has space', async () => {
   assert.deepEqual(await uploadTo([FULL]), ['disk_full', [0]]);
   assert.deepEqual(await uploadTo([FULL, FULL, FULL]), ['disk_full', [0, 1, 2]]);
   assert.deepEqual(await uploadTo([FULL, DOWN]), ['disk_full', [0, 1, 0]]);
+});
+
+test('an upload waits for as long as the node reports its check, and sends no byte twice', async () => {
+  const percents = [0, 0, 0, 0, 0, 0, 0, 40, 95];
+  const answers = [...percents.map((percent) => ({ held: 5, percent })), { track: '1' }];
+  const sent = [];
+  let path = '';
+  globalThis.location = { origin: '0' };
+  globalThis.XMLHttpRequest = class {
+    upload = {};
+    open = (_method, url) => (path = url.split('/').at(-1));
+    setRequestHeader = () => null;
+    send = (body) => {
+      sent.push(`${path} ${body.size}`);
+      Object.assign(this, { status: 200, responseText: JSON.stringify(answers.shift()) }).onloadend();
+    };
+  };
+  const shown = [];
+  const file = new File(['sound'], 'mix.mp3');
+  const song = await upload(new Nodes(), file, (_, percent) => shown.push(percent), undefined, new Blob(['art']));
+  assert.equal(song.track, '1');
+  assert.deepEqual(shown, percents);
+  assert.deepEqual(sent, ['0?cover&progress 8', ...percents.map(() => '5?progress 0')]);
 });

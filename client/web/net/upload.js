@@ -6,13 +6,14 @@ import { randomHex } from './random.js';
 
 /** @import {Nodes} from './nodes.js' */
 /** @typedef {{track: string, title: string, album: string, disc: number, number: number}} Uploaded 0: not tagged. */
+/** @typedef {(share: number, percent?: number) => void} Progress What was sent, from 0 to 1, and then how far the node's check is. */
 
 /** Below nginx's default limit of 1 MiB for a request. */
 const PIECE_BYTES = 1_000_000;
 /** Failures without getting further. */
 const TRIES = 6;
 const RETRY_MS = 500;
-/** Without progress. A node may let an upload wait a minute for its turn, and decodes all of a song before it answers. */
+/** Without progress. A node may let an upload wait a minute for its turn, and an older one decodes all of a song before it answers. */
 const TIMEOUT_MS = { sending: 70_000, checking: 180_000 };
 /** A file's name may have 300 bytes, and a character has up to four. */
 const NAME_CHARS_MAX = 75;
@@ -21,7 +22,7 @@ const NAME_CHARS_MAX = 75;
  * Resolves with the track when a majority of the nodes has it. Rejects with a failure.
  * @param {Nodes} nodes
  * @param {File} file
- * @param {(share: number) => void} progress From 0 to 1.
+ * @param {Progress} progress
  * @param {AbortSignal} [signal]
  * @param {Blob} [cover] For a file that contains none. It follows the last piece.
  * @returns {Promise<Uploaded>}
@@ -30,13 +31,22 @@ export async function upload(nodes, file, progress, signal, cover) {
   const key = keyOf(file);
   /** The nodes that have no space for the file. @type {Set<string>} */
   const full = new Set();
+  let isChecking = false;
   for (let [offset, furthest, failures] = [0, 0, 0]; ; ) {
     const { origin } = nodes;
     signal?.throwIfAborted();
-    const request = await sendPiece(nodes, { file, key, offset, cover }, progress, signal);
+    const piece = { file, key, offset, cover: isChecking ? undefined : cover };
+    const request = await sendPiece(nodes, piece, isChecking ? () => {} : progress, signal);
     const answer = request.status === 200 ? JSON.parse(request.responseText) : null;
     if (answer?.track) return answer;
     signal?.throwIfAborted();
+    if (answer) isChecking = answer.percent !== undefined;
+    if (answer && isChecking) {
+      offset = file.size;
+      failures = 0;
+      progress(1, answer.percent);
+      continue;
+    }
     if (answer) {
       if (answer.held <= offset && ++failures >= TRIES) throw UNANSWERED;
       offset = answer.held;
@@ -65,12 +75,14 @@ function keyOf({ name, size, lastModified }) {
   return key;
 }
 
-/** @param {Nodes} nodes @param {{file: File, key: string, offset: number, cover?: Blob}} piece @param {(share: number) => void} progress @param {AbortSignal} [signal] */
+/** @param {Nodes} nodes @param {{file: File, key: string, offset: number, cover?: Blob}} piece @param {Progress} progress @param {AbortSignal} [signal] */
 async function sendPiece(nodes, { file, key, offset, cover }, progress, signal) {
   const request = new XMLHttpRequest();
   const end = offset + PIECE_BYTES - (cover?.size ?? 0);
-  const tail = end >= file.size && cover;
-  request.open('POST', `${nodes.origin}/web/uploads/${key}/${file.size}/${offset}${tail ? '?cover' : ''}`);
+  const isLast = end >= file.size;
+  const tail = isLast && cover;
+  const query = isLast ? `?${tail ? 'cover&' : ''}progress` : '';
+  request.open('POST', `${nodes.origin}/web/uploads/${key}/${file.size}/${offset}${query}`);
   const name = encodeURIComponent([...file.name].slice(-NAME_CHARS_MAX).join(''));
   for (const [header, value] of Object.entries({ ...nodes.headers(), 'jam-file-name': name })) {
     request.setRequestHeader(header, value);

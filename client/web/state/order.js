@@ -4,6 +4,7 @@ import { counted, duration } from '../ui/format.js';
 import { changed, nodes, rpc, watch } from './app.js';
 import { asRow } from './catalog.js';
 import { connectedRoom } from './commands.js';
+import { rpcWhenPrepared } from './preparing.js';
 import { visit } from './visit.js';
 
 /** @import {Entry, Failure} from '../api.js' */
@@ -154,7 +155,8 @@ export async function findRequest(matches, near = 0) {
 
 /** Rejects with a failure. @param {string} action As in `EditOrderRequest`. */
 export async function editOrder(action, row = '', before = '') {
-  const reply = await rpc('Order/Edit', { room: connectedRoom().code, action, row, before });
+  const asked = { room: connectedRoom().code, action, row, before };
+  const reply = await rpcWhenPrepared('Order/Edit', asked, action === 'play');
   invalidate();
   return reply;
 }

@@ -3,10 +3,11 @@
 import { explainCommand } from '../texts.js';
 import { counted } from '../ui/format.js';
 import { confirm, toast } from '../ui/overlays.js';
-import { nodes, rpc, watch } from './app.js';
+import { nodes, watch } from './app.js';
 import { resolve } from './catalog.js';
 import { command } from './commands.js';
 import { editOrder, findRequest, nullIfLevelNeeded, showOrder, waitOf, watchOrder } from './order.js';
+import { rpcWhenPrepared } from './preparing.js';
 import { ensureRoom } from './rooms.js';
 import { visit } from './visit.js';
 
@@ -35,7 +36,7 @@ export async function enqueue(row, { when = 'end', ...more } = {}) {
   const [wasEmpty, isTrack] = [!visit.current, row.id.startsWith('track-')];
   const reply = isTrack
     ? await room.send({ kind: 'enqueue', track: row.id.slice('track-'.length), next: when !== 'end' })
-    : await rpc('Library/Queue', { room: room.code, id: row.id, when, ...more });
+    : await rpcWhenPrepared('Library/Queue', { room: room.code, id: row.id, when, ...more }, when === 'now');
   await new Promise((done) => {
     const check = () => (room.state?.revision ?? 0) >= reply.revision && done(null);
     room.addEventListener('change', check, { signal: AbortSignal.timeout(STATE_TIMEOUT_MS) });

@@ -59,8 +59,12 @@ export async function uploadAll(dropped, toLibrary) {
     ),
   );
   previous = previous.then(async () => {
-    const titles = await send(songs, room, life.signal, (index, bytes, isSent) => {
-      write(label, `${isSent ? 'Checking' : 'Uploading'} ${index + 1} of ${songs.length}: ${songs[index].file.name}`);
+    const titles = await send(songs, room, life.signal, (index, bytes, isSent, percent) => {
+      const checked = percent === undefined ? '' : ` (${percent}%)`;
+      write(
+        label,
+        `${isSent ? 'Checking' : 'Uploading'} ${index + 1} of ${songs.length}${checked}: ${songs[index].file.name}`,
+      );
       bar.value = bytes;
     });
     row.remove();
@@ -77,7 +81,7 @@ export async function uploadAll(dropped, toLibrary) {
  * @param {Found[]} songs
  * @param {string | null} room Null: the library.
  * @param {AbortSignal} signal
- * @param {(index: number, bytes: number, isSent?: boolean) => void} progress
+ * @param {(index: number, bytes: number, isSent?: boolean, percent?: number) => void} progress
  */
 async function send(songs, room, signal, progress) {
   const [order, titles] = [new AlbumOrder(), /** @type {string[]} */ ([])];
@@ -86,7 +90,8 @@ async function send(songs, room, signal, progress) {
   let sentBytes = 0;
   for (const [index, { file, path, folder, disc, cover, lyrics }] of songs.entries()) {
     progress(index, sentBytes);
-    const moved = (/** @type {number} */ share) => progress(index, sentBytes + share * file.size, share === 1);
+    /** @type {import('../../net/upload.js').Progress} */
+    const moved = (share, percent) => progress(index, sentBytes + share * file.size, share === 1, percent);
     const song = await upload(nodes, file, moved, signal, await fittedCover(cover)).catch(
       (failure) => void (signal.aborted || report(file.name, failure)),
     );
