@@ -22,6 +22,13 @@ bench_laptop() {
     run_python laptop "$@"
 }
 
+benchmark mix "from the choice of an unplayed three-hour MP3 to sound, from the library and as an upload" --minutes 2
+bench_mix() {
+    install ffmpeg
+    programs
+    run_python mix "$@"
+}
+
 benchmark playlists "an edit and a page of 50 in playlists of 100, 10,000 and 99,000 entries" --sizes 100
 bench_playlists() {
     programs
