@@ -30,10 +30,37 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     names.retain(|name| !TYPES_ONLY.contains(&name.as_str()));
     names.sort();
+    let out = PathBuf::from(env::var("OUT_DIR")?);
     let mut list = String::new();
     for name in names {
+        if name.ends_with(".js") {
+            let copy = name.replace('/', "+");
+            let script = fs::read_to_string(format!("{APP}/{name}"))?;
+            fs::write(out.join(&copy), without_comments(&script))?;
+            writeln!(list, r#"({name:?}, include_bytes!(concat!(env!("OUT_DIR"), "/{copy}"))),"#)?;
+            continue;
+        }
         let path = format!(r#"concat!(env!("CARGO_MANIFEST_DIR"), "/{APP}/", {name:?})"#);
         writeln!(list, "({name:?}, include_bytes!({path})),")?;
     }
-    Ok(fs::write(PathBuf::from(env::var("OUT_DIR")?).join("web_files.rs"), format!("&[{list}]"))?)
+    Ok(fs::write(out.join("web_files.rs"), format!("&[{list}]"))?)
+}
+
+/// Empties the lines that hold only a comment, which are a third of what a guest would load. The
+/// lines stay, so that a stack trace fits the source.
+fn without_comments(script: &str) -> String {
+    let mut code = String::new();
+    let mut is_in_block = false;
+    for line in script.lines() {
+        let text = line.trim();
+        if is_in_block || text.starts_with("/**") {
+            let rest = text.split_once("*/").map(|(_, rest)| rest);
+            is_in_block = rest.is_none();
+            code.push_str(rest.unwrap_or_default());
+        } else if !text.starts_with("//") {
+            code.push_str(line);
+        }
+        code.push('\n');
+    }
+    code
 }
