@@ -68,6 +68,14 @@ impl Blobs {
         self.lacks(|gone| gone != Gone::No)
     }
 
+    /// What this node lacks, and no node that answered has provided. A node that is off may still have it.
+    #[doc(hidden)]
+    pub fn unobtainable(&self) -> Vec<ContentHash> {
+        let wanted = self.wanted();
+        let failed = wanted.iter().filter(|(_, want)| want.is_told).map(|(id, _)| *id);
+        failed.filter(|id| self.store.held(id).is_none()).collect()
+    }
+
     /// As [`Blobs::lost`], where all said so twice, a minute apart.
     pub(crate) fn surely_lost(&self) -> Vec<ContentHash> {
         self.lacks(|gone| gone == Gone::Surely)

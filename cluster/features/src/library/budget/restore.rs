@@ -1,4 +1,4 @@
-//! Copies songs from this node's sources again when no node has them any more, as after a restore without songs.
+//! Copies songs from this node's sources again when no running node has them, as after a restore without songs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -44,7 +44,8 @@ impl Copies {
         &self,
         tried: &BTreeMap<TrackId, Instant>,
     ) -> Option<(TrackId, ItemId, Purpose)> {
-        let mut lost: BTreeSet<_> = self.blobs.lost().into_iter().map(|id| id.track()).collect();
+        let files = self.blobs.unobtainable();
+        let mut lost: BTreeSet<_> = files.into_iter().map(|id| id.track()).collect();
         lost.retain(|track| !tried.contains_key(track));
         lost.first()?;
         let (changes, free) = (&self.queueing.changes, self.blobs.space().await?.above_reserve());

@@ -121,7 +121,7 @@ impl Sources {
             let known =
                 state.library().item(item).filter(|it| is_versioned && it.needs_comparison());
             let known = known.and_then(|item| item.track).filter(|track| !state.is_lost(track));
-            let known = known.filter(|track| !self.blobs.lost().contains(&(*track).into()));
+            let known = known.filter(|track| !self.blobs.unobtainable().contains(&(*track).into()));
             drop(state);
             let copied = tokio::select! {
                 biased;
