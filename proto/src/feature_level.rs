@@ -55,6 +55,8 @@ impl FeatureLevel {
     /// An album keeps one gain from its first note: each of its entries has that as its own gain, which is estimated while songs
     /// are not measured, and `Enqueue` may state it. Reaching this level drops the renditions of MP3s, to be made again.
     pub const MASTERED: Self = Self(16);
+    /// Votes order one person's own songs, and Previous and Undo reach further.
+    pub const CONTROLS: Self = Self(16);
     /// The highest that this build knows.
     pub const CURRENT: Self = Self(16);
 }
