@@ -105,6 +105,7 @@ pub fn queued_song(op: &Op) -> Option<(&str, bool)> {
         library_change::Kind::Refill(refill) => Some((&refill.room, false)),
         library_change::Kind::ChangeOrder(order) => match order.kind.as_ref()? {
             change_order::Kind::StartList(start) => Some((&order.room, start.now)),
+            change_order::Kind::UndoList(_) => Some((&order.room, true)),
             kind => Some((&order.room, matches!(kind, change_order::Kind::Play(_)))),
         },
         _ => None,

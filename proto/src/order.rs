@@ -3,6 +3,7 @@
 //! An [`Order`] knows nothing of time or of copies. Its *rows* are songs that may have no copy yet. The room's queue, which is all
 //! that listeners see, is derived from it: the shard gives the first rows queue entries, and adjusts those after each change.
 
+mod earlier;
 mod list;
 mod requests;
 mod row;
@@ -20,7 +21,7 @@ use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::ids::EntryId;
 use crate::library::radio::Station;
-use crate::limits::{HISTORY_ENTRIES_MAX, QUEUE_ENTRIES_MAX};
+use crate::limits::QUEUE_ENTRIES_MAX;
 use crate::wire::log::v1::{Excerpt, Placement, RequestGroup};
 
 /// The play order of one room.
@@ -39,6 +40,8 @@ pub struct Order {
     pub(crate) list: Option<List>,
     /// Oldest first.
     pub(crate) history: VecDeque<Row>,
+    /// What *Previous* reaches after the history and the list's first song. Oldest first, and none is a row of the list.
+    pub(crate) earlier: VecDeque<Row>,
     /// Who has had a song in this round of turns.
     pub(crate) had_turn: BTreeSet<Author>,
     /// Set while the room does not play `current` yet.
@@ -53,8 +56,12 @@ pub struct Order {
     pub(crate) is_fair: bool,
     /// Whether the room repeats all songs.
     pub(crate) repeats: bool,
-    /// Only in the copy that undoes a clear: the radio that ran.
+    /// Only in the copy that undoes a clear or a list: the radio that ran.
     pub(crate) station: Option<Station>,
+    /// Marks the copy that undoes a list.
+    pub(crate) is_replaced: bool,
+    /// Whether it follows the rules of feature level 16. They begin with its next change, so that its queue stays in step.
+    pub(crate) has_controls: bool,
 }
 
 /// A change of the current song that listeners have not been told of.
@@ -138,10 +145,7 @@ impl Order {
             let placement = Placement::Repeated;
             self.requests.push(Row { rank, upvotes, placement, ..row.clone() });
         }
-        self.history.push_back(row);
-        if self.history.len() > HISTORY_ENTRIES_MAX {
-            self.history.pop_front();
-        }
+        self.add_to_history(row);
     }
 
     /// Makes a row current, after [`Self::leave`]. False: there is no such row.
@@ -159,6 +163,7 @@ impl Order {
     /// Plays a row out of turn. A list in order goes on from there.
     pub(crate) fn jump(&mut self, id: RowId) -> Result<(), Rejection> {
         self.expect_row(id)?;
+        let cuts_request = self.plays_request();
         self.leave();
         if let Some(request) = self.requests.iter_mut().find(|row| row.id == id) {
             request.placement = Placement::Pinned;
@@ -171,25 +176,27 @@ impl Order {
         }
         self.begin(id);
         if id.key().is_some() && self.list().is_some_and(|list| list.seed == 0) {
-            self.history.clear();
+            self.set_history_aside(cuts_request);
         }
         self.version += 1;
         Ok(())
     }
 
-    /// Returns to the song that was played last, or else to the one before in the list. A refusal leaves the order unusable.
+    /// Returns to the song that was played last, or else to the one before in the list, or else to one from before the list.
+    /// A refusal leaves the order unusable.
     pub(crate) fn back(&mut self) -> Result<(), Rejection> {
         self.defer_current();
         let row = match (self.history.pop_back(), &mut self.list) {
             (Some(row), _) if row.id.key().is_none() => {
                 // Repeat may have queued it again.
                 self.take_request(row.id);
-                row
+                Some(row)
             }
-            (Some(row), None) => self.detached(row),
-            (last, Some(list)) => list.resume(last, self.repeats).ok_or(Rejection::NoHistory)?,
-            (None, None) => return Err(Rejection::NoHistory),
+            (Some(row), None) => Some(self.detached(row)),
+            (last, Some(list)) => list.resume(last, self.repeats),
+            (None, None) => None,
         };
+        let row = row.or_else(|| self.take_earlier()).ok_or(Rejection::NoHistory)?;
         (self.current, self.switch) = (Some(row), Some(Switch::default()));
         Ok(())
     }
@@ -206,12 +213,13 @@ impl Order {
         }
     }
 
-    /// Replaces the list. Requests stay, unless they were played and only wait to be repeated.
+    /// Replaces the list. The songs that people have asked for stay.
     pub(crate) fn start(&mut self, list: List) {
         self.end_list();
-        self.requests.retain(|row| row.placement != Placement::Repeated);
+        self.requests.retain(|row| !row.yields_to_list());
         self.picks.clear();
-        self.history.clear();
+        self.detach_history();
+        self.set_history_aside(false);
         self.list = Some(list);
     }
 
@@ -240,7 +248,7 @@ impl Order {
         list.set_seed(seed);
         self.version += 1;
         if seed == 0 {
-            self.history.clear();
+            self.set_history_aside(false);
         }
     }
 

@@ -76,6 +76,7 @@ stories! {
     votes
     notes
     fair_turns
+    one_rule_for_turns
     rooms_end
     albums_and_gains
     what_songs_are_called

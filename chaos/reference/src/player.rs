@@ -1,5 +1,7 @@
 //! Requests, then the list, then the radio's picks.
 
+mod history;
+
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::mem::take;
@@ -16,12 +18,15 @@ pub struct Player {
     cleared: Option<Queue>,
     picks: Vec<Row>,
     history: Vec<Row>,
+    /// What *Previous* reaches after the history and the list's first song.
+    earlier: Vec<Row>,
     had_turn: BTreeSet<Person>,
     votes: BTreeSet<Person>,
     repeat: Repeat,
     is_fair: bool,
     limit: Option<u16>,
     counter: u64,
+    is_below_level_16: bool,
 }
 
 /// What a clear removes and its undo restores.
@@ -49,6 +54,8 @@ pub struct Row {
     id: u64,
     arrival: u64,
     group: Option<u64>,
+    /// It has outlasted its list or its radio.
+    is_from_list: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -61,6 +68,11 @@ enum Kind {
 }
 
 impl Player {
+    /// With the rules from before feature level 16.
+    pub fn below_level_16() -> Self {
+        Self { is_below_level_16: true, ..Self::default() }
+    }
+
     /// The player after a control; `None` if it refuses that.
     pub fn after(&self, by: Person, control: &Control) -> Option<Self> {
         let mut next = self.clone();
@@ -103,11 +115,15 @@ impl Player {
                     ..List::default()
                 };
                 self.replace_list(Some(list.clone()));
-                self.queue.requests.retain(|row| row.kind != Kind::Repeated);
+                self.queue.requests.retain(|row| row.kind != Kind::Repeated && !row.is_from_list);
+                let history = take(&mut self.history);
+                self.history = history.into_iter().map(|row| self.detached(row)).collect();
+                self.set_history_aside(false);
                 if now {
+                    let cuts_request = self.plays_request();
                     self.play(listed(&list, key(first)));
+                    self.set_history_aside(cuts_request);
                 }
-                self.history.clear();
             }
             Control::Radio(..) if self.repeat == Repeat::All => return None,
             Control::Radio(song, now) => {
@@ -147,7 +163,7 @@ impl Player {
             Control::Vote(is_on) => set(&mut self.votes, by, is_on),
             Control::Clear => self.clear(),
             Control::UndoClear => self.cleared.take().map(|queue| self.restore(queue))?,
-            Control::FairTurns(is_on) => self.is_fair = is_on,
+            Control::FairTurns(is_on) => self.set_fair(is_on),
             Control::Limit(limit) => self.limit = limit,
         }
         Some(())
@@ -171,13 +187,25 @@ impl Player {
         }
     }
 
+    fn set_fair(&mut self, is_on: bool) {
+        let begins = is_on && !self.is_fair && !self.is_below_level_16;
+        self.is_fair = is_on;
+        if begins {
+            let playing = self.current.iter().filter(|row| self.takes_turn(row));
+            self.had_turn = playing.map(|row| row.by).collect();
+        }
+    }
+
     fn sort_requests(&mut self) {
+        let among_own = |row: &Row| {
+            (Reverse(if self.is_below_level_16 { 0 } else { row.upvotes.len() }), row.arrival)
+        };
         let mut free = self.queue.requests.clone();
         free.retain(|row| row.kind != Kind::Pinned);
         free.sort_by_cached_key(|row| {
             let own =
                 self.queue.requests.iter().filter(|it| it.by == row.by && self.takes_turn(it));
-            let round = own.filter(|it| it.arrival < row.arrival).count()
+            let round = own.filter(|it| among_own(it) < among_own(row)).count()
                 + usize::from(self.had_turn.contains(row.by));
             (
                 if self.takes_turn(row) { round } else { usize::MAX },
@@ -220,40 +248,14 @@ impl Player {
     }
 
     fn play(&mut self, mut row: Row) {
+        let cuts_request = self.plays_request();
         self.leave();
         match row.key {
-            Some(_) if self.seed() == Some(0) => self.history.clear(),
+            Some(_) if self.seed() == Some(0) => self.set_history_aside(cuts_request),
             None if row.kind != Kind::Pick => row.kind = Kind::Pinned,
             _ => {}
         }
         self.begin(row);
-    }
-
-    fn previous(&mut self) -> Option<()> {
-        match (self.current.take(), &mut self.queue.list) {
-            (Some(Row { key: Some(key), .. }), Some(list)) => {
-                list.used.remove(&key);
-                list.at = match list.seed {
-                    0 => list.split().0.into_iter().rfind(|it| *it != key),
-                    _ => self.history.iter().rev().find_map(|row| row.key),
-                };
-            }
-            (Some(row), _) if row.kind == Kind::Pick => self.picks.insert(0, row),
-            (Some(row), _) => self.queue.requests.insert(0, Row { kind: Kind::Pinned, ..row }),
-            (None, _) => {}
-        }
-        let mut row = self.history.pop().or_else(|| {
-            let list = self.queue.list.as_ref().filter(|list| list.seed == 0)?;
-            let (mut behind, mut left) = List { used: BTreeSet::new(), ..list.clone() }.split();
-            Some(listed(list, behind.pop().or(left.pop().filter(|_| self.repeat == Repeat::All))?))
-        })?;
-        match (row.key, &mut self.queue.list) {
-            (Some(key), Some(list)) => list.go_to(key),
-            (Some(_), None) => row = self.fresh(row),
-            (None, _) => self.unqueue(&row),
-        }
-        (self.current, self.votes) = (Some(row), BTreeSet::new());
-        Some(())
     }
 
     fn request(&mut self, by: Person, songs: &[Song], next: bool) -> Option<()> {
@@ -286,9 +288,8 @@ impl Player {
             list.used.insert(key);
             row = self.fresh(Row { by, ..row });
         }
-        self.queue
-            .requests
-            .insert(at.unwrap_or(self.queue.requests.len()), Row { kind: Kind::Pinned, ..row });
+        let row = Row { kind: Kind::Pinned, is_from_list: false, ..row };
+        self.queue.requests.insert(at.unwrap_or(self.queue.requests.len()), row);
         Some(())
     }
 
@@ -306,7 +307,9 @@ impl Player {
                 if list.seed == seed || seed != 0 && list.removed.len() == list.songs.len() => {}
             Some(list) => {
                 list.shuffle(seed);
-                self.history.retain(|_| seed != 0);
+                if seed == 0 {
+                    self.set_history_aside(false);
+                }
             }
             None if seed == 0 => {}
             None => {
@@ -318,9 +321,7 @@ impl Player {
     }
 
     fn replace_list(&mut self, list: Option<List>) {
-        if self.current_key().is_some() {
-            self.current = self.current.take().map(|row| self.fresh(row));
-        }
+        self.current = self.current.take().map(|row| self.detached(row));
         (self.queue.list, self.queue.has_radio, self.cleared) = (list, false, None);
         self.picks.clear();
     }

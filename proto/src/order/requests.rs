@@ -5,7 +5,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::{Order, Row, RowId};
+use super::{List, Order, Row, RowId};
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
@@ -14,11 +14,13 @@ use crate::limits::COUNTED_ENTRIES_MAX;
 use crate::wire::log::v1::Placement;
 
 impl Order {
-    /// The round of each request that takes a turn; 0 is the running one. A person's songs come in the order that they asked.
+    /// The round of each request that takes a turn; 0 is the running one. A person's songs come by their upvotes, and then in the
+    /// order that they asked.
     pub fn rounds(&self) -> BTreeMap<RowId, usize> {
         let takes_turn = |row: &&Row| self.is_fair && row.placement == Placement::InTurn;
         let mut rows: Vec<&Row> = self.requests.iter().filter(takes_turn).collect();
-        rows.sort_by_key(|row| row.rank);
+        let upvotes = |row: &Row| if self.has_controls { row.upvotes.len() } else { 0 };
+        rows.sort_by_key(|row| (Reverse(upvotes(row)), row.rank));
         let (mut next, mut rounds) = (BTreeMap::new(), BTreeMap::new());
         for row in rows {
             let person = row.turn_of();
@@ -71,7 +73,33 @@ impl Order {
         }
         self.take_request(id);
         let at = among(&self.requests).unwrap_or(self.requests.len());
-        self.requests.insert(at, Row { placement: Placement::Pinned, is_automatic: false, ..row });
+        let placement = Placement::Pinned;
+        self.requests
+            .insert(at, Row { placement, is_automatic: false, is_from_list: false, ..row });
+        Ok(())
+    }
+
+    /// Whether the list's pass leaves out a song that was not removed, as it does one that was moved to the requests.
+    pub(crate) fn is_taken_from_list(&self, id: RowId) -> bool {
+        let is_taken =
+            |(list, key): (&List, u32)| list.taken.contains(&key) && !list.removed.contains(&key);
+        self.list().zip(id.key()).is_some_and(is_taken)
+    }
+
+    /// Undoes a person's move of a song from the list to the requests.
+    pub(crate) fn return_to_list(&mut self, id: RowId, by: &Author) -> Result<(), Rejection> {
+        let item = self.expect_row(id)?.item;
+        let is_moved =
+            |row: &&Row| row.item == item && row.by == *by && row.placement == Placement::Pinned;
+        let Some(request) = self.requests.iter().filter(is_moved).map(|row| row.id).max() else {
+            let message = "that song is no longer among your requests";
+            return Err(Rejection::other(ErrorCode::Invalid, message));
+        };
+        self.take_request(request);
+        if let Some((list, key)) = self.list.as_mut().zip(id.key()) {
+            list.taken.remove(&key);
+        }
+        self.version += 1;
         Ok(())
     }
 
@@ -126,6 +154,12 @@ impl Order {
         }
     }
 
+    /// Turns were switched on. The request that is playing is the first of their first round.
+    pub(crate) fn begin_turns(&mut self) {
+        let is_turn = |row: &&Row| row.id.key().is_none() && row.placement == Placement::InTurn;
+        self.had_turn = self.current.iter().filter(is_turn).map(Row::turn_of).cloned().collect();
+    }
+
     /// A round ends when somebody has a second song in it, or when a song plays that nobody is waiting for.
     pub(super) fn count_turn(&mut self, row: &Row) {
         if row.placement == Placement::Pinned {
@@ -160,7 +194,8 @@ impl Order {
 
     /// A song that outlasts its list.
     pub(super) fn detached(&mut self, row: Row) -> Row {
-        if row.id.key().is_some() { self.numbered(row) } else { row }
+        let is_from_list = self.has_controls;
+        if row.id.key().is_some() { self.numbered(Row { is_from_list, ..row }) } else { row }
     }
 
     pub(crate) fn numbered(&mut self, row: Row) -> Row {

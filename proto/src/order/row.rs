@@ -52,6 +52,8 @@ pub struct Row {
     pub(crate) stand_in: Option<Author>,
     /// No person chose this song. It says so once the row has outlasted its list or its place among the picks.
     pub(crate) is_automatic: bool,
+    /// It has outlasted its list or its radio, and nobody has asked for it since.
+    pub(crate) is_from_list: bool,
 }
 
 /// How a request left its room.
@@ -86,6 +88,7 @@ impl Row {
             removal,
             stand_in,
             is_automatic: false,
+            is_from_list: false,
         }
     }
 
@@ -102,6 +105,11 @@ impl Row {
     /// Whether somebody asked for this very song.
     pub(crate) fn is_request(&self) -> bool {
         self.id.key().is_none() && self.placement != Placement::Pick
+    }
+
+    /// Whether it waits only because of repeat or *Previous*, so that a new list replaces it.
+    pub(super) fn yields_to_list(&self) -> bool {
+        self.placement == Placement::Repeated || self.is_from_list
     }
 
     pub(crate) fn of_song(song: &Song, item: Option<ItemId>, by: &Author) -> Self {

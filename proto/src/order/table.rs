@@ -66,7 +66,8 @@ impl Orders {
 
 impl Order {
     fn rows(&self) -> impl Iterator<Item = &Row> {
-        self.current.iter().chain(&self.requests).chain(&self.picks).chain(&self.history)
+        let played = self.history.iter().chain(&self.earlier);
+        self.current.iter().chain(&self.requests).chain(&self.picks).chain(played)
     }
 
     /// Without the history, which no person can shorten and which is bounded for each room.
@@ -92,7 +93,8 @@ impl Order {
         }
         let (mut authors, mut sets) = (Vec::new(), vec![&mut self.had_turn]);
         let waiting = self.requests.iter_mut().chain(&mut self.picks);
-        for row in waiting.chain(&mut self.current).chain(&mut self.history) {
+        let played = self.history.iter_mut().chain(&mut self.earlier);
+        for row in waiting.chain(&mut self.current).chain(played) {
             if kept.is_none() && row.by == *was {
                 row.note.clear();
             }

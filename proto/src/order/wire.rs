@@ -47,6 +47,9 @@ impl Order {
             fair: self.is_fair,
             repeats: self.repeats,
             station: self.station.as_ref().map(Station::to_wire),
+            controls: self.has_controls,
+            earlier: self.earlier.iter().map(Row::to_wire).collect(),
+            replaced: self.is_replaced,
         }
     }
 
@@ -73,6 +76,9 @@ impl Order {
             is_fair: wire.fair,
             repeats: wire.repeats,
             station: wire.station.as_ref().map(Station::from_wire).transpose()?,
+            has_controls: wire.controls,
+            earlier: rows(&wire.earlier)?.into(),
+            is_replaced: wire.replaced,
         })
     }
 }
@@ -93,6 +99,7 @@ impl Row {
             removal: self.removal.as_deref().map(Removal::to_wire),
             stand_in: self.stand_in.as_ref().map(Author::to_ref),
             automatic: self.is_automatic,
+            from_list: self.is_from_list,
             album_gain: self.album_gain.map(|gain| gain.0),
         }
     }
@@ -112,6 +119,7 @@ impl Row {
             removal: wire.removal.as_ref().map(Removal::from_wire).transpose()?.map(Box::new),
             stand_in: wire.stand_in.as_ref().map(|it| person(Some(it))).transpose()?,
             is_automatic: wire.automatic,
+            is_from_list: wire.from_list,
             album_gain: wire.album_gain.map(Gain),
         })
     }

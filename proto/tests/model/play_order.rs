@@ -4,6 +4,7 @@
 
 mod controls;
 mod deferred;
+mod earlier;
 mod edits;
 mod evenings;
 mod faults;
@@ -13,6 +14,7 @@ mod migration;
 mod outages;
 mod people;
 mod requests;
+mod turns;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -65,8 +67,8 @@ fn run(seed: u64, steps: &[u64]) -> Result<(), Vec<String>> {
     let outcome = catch_unwind(AssertUnwindSafe(|| {
         let mut random = Random::new(seed);
         let level = match seed % 4 {
-            2 if seed % 8 == 6 => FeatureLevel::MASTERED,
-            0 | 2 => FeatureLevel::LISTS,
+            0 => FeatureLevel::LISTS,
+            2 => FeatureLevel::CONTROLS,
             1 => FeatureLevel::HOUSEHOLD,
             _ if seed % 8 == 3 => FeatureLevel::RESUME,
             _ => FeatureLevel::TRUST,
@@ -74,7 +76,12 @@ fn run(seed: u64, steps: &[u64]) -> Result<(), Vec<String>> {
         let jam = Jam::at_level(level, LIBRARIES[random.below(LIBRARIES.len())]);
         let (start, diligence) = (random.start(&jam.albums), random.below(4));
         let mut opening = [Control::FairTurns(random.one_in(2)), start].into_iter();
-        let mut run = Run { jam, player: Player::default(), ready: 0 };
+        let player = if level < FeatureLevel::CONTROLS {
+            Player::below_level_16()
+        } else {
+            Player::default()
+        };
+        let mut run = Run { jam, player, ready: 0 };
         for step in [seed, seed].iter().chain(steps) {
             let mut random = Random::new(*step);
             let (by, control) = match opening.next() {

@@ -35,6 +35,7 @@ pub enum Edit {
     EndList,
     Restore(u8),
     WithdrawVote,
+    UndoList,
 }
 
 impl LibraryDeed {
@@ -132,6 +133,7 @@ fn change(edit: &Edit) -> Change {
         Edit::Restore(at) => Change::Restore(row(at)),
         Edit::UndoClear => Change::UndoClear(true),
         Edit::WithdrawVote => Change::WithdrawVote(true),
+        Edit::UndoList => Change::UndoList(true),
     }
 }
 

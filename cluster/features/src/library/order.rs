@@ -213,10 +213,11 @@ fn action(
         ("shuffle_on", None) => Kind::Shuffle(seed(&asked.request)),
         ("shuffle_off", None) => Kind::Shuffle(0),
         ("undo_clear", None) => Kind::UndoClear(true),
+        ("undo_list", None) => Kind::UndoList(true),
         ("withdraw_vote", None) => Kind::WithdrawVote(true),
         _ => {
             let message = "the action must be play, remove, move, next, upvote, withdraw_upvote, remove_group or restore with a row, \
-                           or shuffle_on, shuffle_off, end_list, undo_clear or withdraw_vote without one";
+                           or shuffle_on, shuffle_off, end_list, undo_clear, undo_list or withdraw_vote without one";
             return Err(ApiError::Invalid(message.to_owned()));
         }
     })

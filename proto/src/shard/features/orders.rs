@@ -1,13 +1,14 @@
 //! Keeps each room's [`Order`] and its queue in step.
 //!
-//! A room gets an order with its first list, album or upvote, or a song of the library under fair turns. A stored order is as of the
-//! room's last event. Songs end without an event, so whoever reads it first plays it on ([`Shard::order_at`]).
+//! A room gets an order with its first list, album or upvote, or with fair turns. A stored order is as of the room's last event.
+//! Songs end without an event, so whoever reads it first plays it on ([`Shard::order_at`]).
 
 mod adopt;
 mod albums;
 mod changes;
 mod commands;
 mod dropped;
+mod earlier;
 mod entries;
 mod removed;
 mod requests;
@@ -27,7 +28,7 @@ use crate::level::FeatureLevel;
 use crate::limits::HISTORY_ENTRIES_MAX;
 use crate::order::{Order, Orders, Row, RowId};
 use crate::room::Room;
-use crate::rules::{MemberChange, Switch};
+use crate::rules::{MemberChange, Setting, Switch};
 use crate::shard::{Applied, Shard, Times};
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
@@ -37,7 +38,7 @@ use log::Placement;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::shard) struct RoomOrders {
     pub current: Orders,
-    /// Each room's order as it was before its last clear.
+    /// Each room's order as it was before its last clear, or before its list was started.
     pub cleared: Orders,
     /// The requests that were removed from each room lately.
     removed: Orders,
@@ -56,6 +57,7 @@ impl Feature for RoomOrders {
                     start.plan.as_ref().is_some_and(|plan| plan.arrangement.is_some());
                 if is_arranged { FeatureLevel::DAILY } else { FeatureLevel::LISTS }
             }
+            Some(Kind::UndoList(_)) => FeatureLevel::CONTROLS,
             None
             | Some(
                 Kind::RequestSongs(_)
@@ -143,6 +145,9 @@ impl Shard {
         if stored.is_some() {
             self.play_on(&mut order, room, time);
             order.settle();
+        } else if room.repeat() != Repeat::Off && self.requires_order(code) {
+            // A queue that repeats has counted no turns.
+            order.begin_turns();
         }
         if self.level >= FeatureLevel::TRUST {
             order.mark_automatic();
@@ -163,7 +168,21 @@ impl Shard {
 
     /// Whether a room's last clear can be undone.
     pub fn can_undo_clear(&self, code: &RoomCode) -> bool {
-        self.features.orders.cleared.get(code).is_some() && !self.are_requests_closed(code)
+        self.cleared_order(code).is_some() && !self.are_requests_closed(code)
+    }
+
+    fn cleared_order(&self, code: &RoomCode) -> Option<&Order> {
+        self.features.orders.cleared.get(code).filter(|order| !order.is_replaced)
+    }
+
+    fn has_controls(&self) -> bool {
+        self.level >= FeatureLevel::CONTROLS
+    }
+
+    /// A queue without an order takes turns by rules of its own, which released listeners share and which thus cannot change.
+    fn requires_order(&self, code: &RoomCode) -> bool {
+        self.has_controls()
+            && self.room(code).is_some_and(|room| room.settings().is_on(Switch::FairTurns))
     }
 
     pub(in crate::shard) fn has_lists(&self) -> bool {
@@ -177,7 +196,9 @@ impl Shard {
 
     fn order_for(&self, act: Act<'_>) -> Result<Order, Rejection> {
         let order = self.order_at(act.code, act.times.audible);
-        order.ok_or_else(|| Rejection::RoomUnknown(act.code.clone()))
+        let mut order = order.ok_or_else(|| Rejection::RoomUnknown(act.code.clone()))?;
+        order.has_controls = self.has_controls();
+        Ok(order)
     }
 
     /// Follows the songs that have ended by themselves.
@@ -254,6 +275,11 @@ impl Shard {
                     row.upvotes.remove(person);
                 }
             }
+            EventKind::Configured(Setting::Switch(Switch::FairTurns, true))
+                if self.has_controls() =>
+            {
+                order.begin_turns();
+            }
             EventKind::WentBack { entry } => {
                 let mut earlier = order.clone();
                 if earlier.back().is_ok() {
@@ -274,7 +300,7 @@ impl Shard {
         let by = Author::default();
         for (code, events) in applied.events.iter_mut().rev() {
             let act = Act { code, by: &by, times: times.without_lead() };
-            if self.stored_order(code).is_some()
+            if (self.stored_order(code).is_some() || self.requires_order(code))
                 && settled.insert(code.clone())
                 && let Ok(order) = self.order_for(act)
             {

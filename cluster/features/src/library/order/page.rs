@@ -8,6 +8,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_proto::author::User;
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemState, Viewer};
 use jam_proto::order::{List, Order, Row, RowId};
 use jam_proto::room::Room;
@@ -89,6 +90,7 @@ impl View {
             radio: station.map(|station| station.title.clone()).unwrap_or_default(),
             can_undo_clear: self.state.can_undo_clear(code),
             can_restore_requests: self.state.owns_requests(),
+            can_restore_lists: self.state.level() >= FeatureLevel::CONTROLS,
             removed: removed::requests_of(&self.state, code, &self.user),
             requests_closed: self.state.are_requests_closed(code),
         }

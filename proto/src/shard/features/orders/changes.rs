@@ -99,6 +99,11 @@ impl Shard {
                 self.expect_requests_open(act.code)?;
                 self.undo_clear(self.order_for(act)?, act)
             }
+            Kind::UndoList(_) => {
+                self.expect_right(&Command::Clear, act)?;
+                self.expect_requests_open(act.code)?;
+                self.undo_list(act).map(uncounted)
+            }
             Kind::EndList(_) => {
                 self.expect_right(&Command::Clear, act)?;
                 self.expect_requests_open(act.code)?;
@@ -107,12 +112,7 @@ impl Shard {
             Kind::Restore(row) if self.owns_requests() && parse(row)?.key().is_none() => {
                 self.restore_request(parse(row)?, act).map(uncounted)
             }
-            Kind::Restore(row) => {
-                self.expect_right(&Command::Remove { entry: ANY }, act)?;
-                let mut order = self.order_for(act)?;
-                order.put_back(parse(row)?)?;
-                Ok(uncounted(self.store_edit(order, None, act)))
-            }
+            Kind::Restore(row) => self.restore_to_list(row, excerpt, act).map(uncounted),
             Kind::WithdrawVote(_) => Ok(uncounted(self.withdraw_vote(act))),
             Kind::Upvote(row) => self.upvote(parse(row)?, true, act),
             Kind::WithdrawUpvote(row) => self.upvote(parse(row)?, false, act),
@@ -173,6 +173,26 @@ impl Shard {
             Command::Remove { .. } => self.remove_row(id, order, act),
             _ => self.move_row(id, before, order, act),
         }
+    }
+
+    /// Undoes the removal of a song of the list, or its move to the requests.
+    fn restore_to_list(
+        &mut self,
+        row: &str,
+        excerpt: Option<&log::Excerpt>,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection> {
+        let mut order = self.order_for(act)?;
+        let moved = RowId::parse(row).filter(|id| order.is_taken_from_list(*id));
+        if let Some(id) = moved.filter(|_| self.has_controls()) {
+            self.expect_right(&Command::Move { entry: ANY, before: None }, act)?;
+            take_excerpt(&mut order, excerpt)?;
+            order.return_to_list(id, act.by)?;
+        } else {
+            self.expect_right(&Command::Remove { entry: ANY }, act)?;
+            order.put_back(parse(row)?)?;
+        }
+        Ok(self.store_edit(order, None, act))
     }
 
     fn set_shuffle(

@@ -54,12 +54,7 @@ impl Shard {
                 self.move_row(row(entry)?, before.map(row).transpose()?, order, act)?
             }
             (_, Some(EventKind::Jumped { entry })) => self.play_row(row(entry)?, order, act)?,
-            (Command::Back { .. }, _) => {
-                order.back()?;
-                let events = self.store_order(order, Cause::Back, act);
-                self.follow_picks(act);
-                events
-            }
+            (Command::Back { .. }, _) => self.go_back(order, act)?,
             (&Command::Shuffle { seed }, _) => self.shuffle(seed.max(1), order, act),
             (Command::Clear, _) if has_source || order.upcoming().next().is_some() => {
                 self.remember_cleared(act);
@@ -72,7 +67,7 @@ impl Shard {
     }
 
     /// Picks may have got new entries, which their radio has to know in order to withdraw them.
-    fn follow_picks(&mut self, act: Act<'_>) {
+    pub(super) fn follow_picks(&mut self, act: Act<'_>) {
         let Some(order) = self.stored_order(act.code) else { return };
         let picks =
             order.current.iter().chain(&order.picks).filter(|row| row.placement == Placement::Pick);
@@ -166,6 +161,7 @@ impl Shard {
         let Some(mut order) = self.order_with_notes(act) else { return };
         order.entries.clear();
         order.history.clear();
+        order.earlier.clear();
         order.station = self.station(act.code).cloned();
         // Autoplay refills a cleared queue. Clearing only its picks leaves the earlier clear to undo.
         if order.requests.is_empty() && order.list().is_none() && order.station.is_none() {
@@ -196,7 +192,7 @@ impl Shard {
         mut order: Order,
         act: Act<'_>,
     ) -> Result<(Vec<Event>, usize), Rejection> {
-        let Some(cleared) = self.features.orders.cleared.get(act.code).cloned() else {
+        let Some(cleared) = self.cleared_order(act.code).cloned() else {
             let message =
                 "there is no clear to undo; another list, a radio or a last song makes it final";
             return Err(Rejection::other(ErrorCode::NoHistory, message));

@@ -52,6 +52,7 @@ impl Shard {
         self.note_removals(&before, &order, act);
         order.picks.retain(|row| !self.is_dropped_row(row));
         order.history.retain(|row| !self.is_dropped_row(row));
+        order.earlier.retain(|row| !self.is_dropped_row(row));
         order.version += 1;
         if !self.remove_dropped_from_list(code, &mut order) {
             order.end_list();

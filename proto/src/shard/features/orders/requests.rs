@@ -109,16 +109,23 @@ impl Shard {
         list.set_excerpt(excerpt);
         list.cue(start.first);
         self.first_song(list.slot(start.first).ok_or(Malformed::Missing("the song"))?.item, act)?;
+        let station = self.station(act.code).cloned();
+        let replaced =
+            self.has_controls().then(|| Order { station, ..order.before_start(start.now) });
         order.start(list);
         let first = RowId::List(start.first);
         if start.now {
+            let cuts_request = order.plays_request();
             order.jump(first)?;
-            order.history.clear();
+            order.set_history_aside(cuts_request);
         }
         let cause = if start.now { Cause::Jump } else { Cause::Edit(None) };
         let (mut events, entry) = self.store_with_entry(order, first, cause, act)?;
         events.extend(self.end_station(act.code, act.times));
         self.features.orders.cleared.remove(act.code);
+        if let Some(replaced) = replaced {
+            self.remember_replaced(replaced, act);
+        }
         Ok((events, entry))
     }
 

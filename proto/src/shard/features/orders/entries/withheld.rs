@@ -46,6 +46,7 @@ impl Update<'_> {
         order.requests.retain(|row| !row.is_automatic || !is_withheld(row));
         order.picks.retain(|row| !is_withheld(row));
         order.history.retain(|row| !is_withheld(row));
+        order.earlier.retain(|row| !is_withheld(row));
         if let Some(list) = order.list.as_mut().filter(|_| is_automatic) {
             list.keep(|slot| !is_outside(slot.item));
         }

@@ -1,0 +1,73 @@
+//! Returns to what a room played before its list: by *Previous*, or by undoing the list's start.
+
+use super::Act;
+use super::entries::Cause;
+use crate::command::Rejection;
+use crate::error_code::ErrorCode;
+use crate::event::{Entry, Event, EventKind};
+use crate::order::{Order, Row};
+use crate::shard::Shard;
+
+impl Shard {
+    pub(super) fn go_back(
+        &mut self,
+        mut order: Order,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection> {
+        let earlier = order.earlier.len();
+        order.back()?;
+        let is_earlier = order.earlier.len() < earlier;
+        if is_earlier && order.current.iter().any(|row| self.is_before_visit(row, act)) {
+            return Err(Rejection::NoHistory);
+        }
+        let events = self.store_order(order, Cause::Back, act);
+        self.follow_picks(act);
+        Ok(events)
+    }
+
+    /// Whether the sender is a guest whose part of the room's history lacks this song.
+    fn is_before_visit(&self, row: &Row, act: Act<'_>) -> bool {
+        let room = &self.rooms[act.code];
+        let was_heard = |entry: &Entry| {
+            Some(entry.track) == self.track_of(row)
+                && !self.is_before_arrival(act.by.id(), act.code, entry.id)
+        };
+        self.arrival_revision(act.by.id(), act.code).is_some()
+            && !room.history_at(act.times.effective_in(room)).iter().any(was_heard)
+    }
+
+    /// Keeps what a new list has replaced. It takes the place of the last clear, which that list has made final.
+    pub(super) fn remember_replaced(&mut self, replaced: Order, act: Act<'_>) {
+        let cleared = &mut self.features.orders.cleared;
+        if cleared.expect_space(act.code, &replaced).is_ok() {
+            cleared.insert(act.code, replaced);
+        }
+    }
+
+    /// Undoes the start of the room's list, if the sender has started it. The caller has checked the rights.
+    pub(super) fn undo_list(&mut self, act: Act<'_>) -> Result<Vec<Event>, Rejection> {
+        let mut order = self.order_for(act)?;
+        let is_own = order.list.iter().any(|list| list.by == *act.by);
+        let kept = self.features.orders.cleared.get(act.code);
+        let Some(replaced) = kept.filter(|it| it.is_replaced && is_own).cloned() else {
+            let message = "there is no list of yours to take back; another list, a radio or a clear makes it final";
+            return Err(Rejection::other(ErrorCode::Invalid, message));
+        };
+        let ends_song = order.current.iter().any(|row| row.id.key().is_some());
+        order.undo_start(&replaced);
+        self.features.orders.current.expect_space(act.code, &order)?;
+        let room = &self.rooms[act.code];
+        let cause = match room.at(act.times.effective_in(room)).entry {
+            _ if ends_song && order.current.is_some() => Cause::Back,
+            Some(heard) if ends_song => Cause::Skip(EventKind::Removed { entry: heard.id }),
+            _ => Cause::Edit(None),
+        };
+        let events = self.store_order(order, cause, act);
+        if replaced.station.is_some() {
+            self.library.radio.room_mut(act.code).station = replaced.station;
+        }
+        self.follow_picks(act);
+        self.features.orders.cleared.remove(act.code);
+        Ok(events)
+    }
+}
