@@ -156,7 +156,12 @@ impl<'a> Editor<'a> {
             let entry = view.current().entry.map(|entry| entry.id);
             Edit::new(Command::Back { entry }, "back to the previous song")
         };
-        let (settled, mut done) = self.settle("back", "went back", back).await?;
+        let (settled, mut done) = match self.settle("back", "went back", back).await {
+            Err(failure) if failure.code() == ErrorCode::NoHistory => {
+                return Err(self.at_start_of_list().await.unwrap_or(failure));
+            }
+            settled => settled?,
+        };
         // Songs that ended by themselves since the last edit are in no history yet, so only the room knows which one it is.
         if !settled.earlier
             && let Some(song) = self.awaited().await

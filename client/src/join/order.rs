@@ -82,6 +82,11 @@ impl OrderWindow {
         self.rows.values().find(|row| row.entry == entry.0)
     }
 
+    /// Whether the nodes can undo the removal of a row.
+    pub fn can_restore(&self, row: &OrderRow) -> bool {
+        row.section == LIST || row.section == REQUEST && self.head.can_restore_requests
+    }
+
     /// The list that an entry comes from. On repeat a song has several entries, and its row names only the first.
     fn list_of(&self, entry: &Entry) -> Option<&PlayingList> {
         let requests = 0..self.first_waiting() + self.head.requests as usize;

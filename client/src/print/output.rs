@@ -14,6 +14,9 @@ use crate::error::Failure;
 use crate::print::text::count;
 pub use capture::Capture;
 
+/// Begins a result which says that something needed no change. The full screen then offers no undo.
+pub(crate) const UNCHANGED: &str = "already ";
+
 /// How results are shown.
 #[derive(Clone, Copy, Debug)]
 pub struct Output {

@@ -41,6 +41,11 @@ fn an_album_plays_from_a_song_goes_back_shuffles_and_survives_a_clear() -> Resul
     ann.shows("14 songs · shuffle on")?;
     ann.press("S")?;
     assert!(!ann.wait_for("the album's order", is_in_order)?.contains('⇄'));
+
+    ann.press("bb")?;
+    wait_for_song(&ann, &songs[0])?;
+    ann.press("b")?;
+    wait_for_song(&ann, &titles(&collection, "Amber Harbour")?[0])?;
     Ok(())
 }
 

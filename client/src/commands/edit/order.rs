@@ -1,6 +1,7 @@
 //! Edits of the order in which songs are played: one out of turn, a shuffle, and what comes again.
 
 use jam_proto::command::Command;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Repeat;
 use jam_proto::ids::EntryId;
 
@@ -18,6 +19,13 @@ impl Editor<'_> {
             Edit::new(Command::Jump { entry: id }, format!("playing {song}"))
         };
         self.edit(&format!("play {id}"), "playing it", jump).await
+    }
+
+    /// Why `jam back` is refused in a room with a list, where later songs of the list may well have been played.
+    pub(super) async fn at_start_of_list(&mut self) -> Option<Failure> {
+        let title = text::clean(&self.order().await?.list?.title);
+        let message = format!("{title} starts here, and there is no earlier song to go back to");
+        Some(Failure::refused(ErrorCode::NoHistory, message))
     }
 
     /// `jam shuffle`

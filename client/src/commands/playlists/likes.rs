@@ -9,6 +9,7 @@ use super::service::{Service, row_of};
 use crate::cli::{FollowArgs, LIKED_TYPES, LikeArgs, Page, Which};
 use crate::commands::catalog::is_id;
 use crate::error::Failure;
+use crate::print::output::UNCHANGED;
 use crate::print::rows;
 
 const NONE: &str = "none yet; `jam like` and `jam follow` add some";
@@ -123,7 +124,9 @@ impl Service<'_> {
     }
 
     async fn mark(&mut self, found: &[Row], undo: bool) -> Result<(), Failure> {
-        self.set_likes(&found.iter().map(|row| row.id.clone()).collect::<Vec<_>>(), undo).await?;
+        let ids: Vec<String> = found.iter().map(|row| row.id.clone()).collect();
+        let changed = self.set_likes(&ids, undo).await? as usize;
+        let already = if changed == 0 { UNCHANGED } else { "" };
         for row in found {
             let verb = match (matches!(row.r#type.as_str(), "song" | "album"), undo) {
                 (true, false) => "liked",
@@ -133,7 +136,11 @@ impl Service<'_> {
             };
             let mut object = rows::json(row);
             object["liked"] = (!undo).into();
-            self.output.show(|| object, || format!("{verb} {}", rows::name(row)));
+            self.output.show(|| object, || format!("{already}{verb} {}", rows::name(row)));
+        }
+        if (1..found.len()).contains(&changed) {
+            let verb = if undo { "unliked" } else { "liked" };
+            self.output.remark(&format!("{UNCHANGED}{verb}: {} of these", found.len() - changed));
         }
         Ok(())
     }

@@ -3,12 +3,13 @@
 //! The screen shows the committed room with all pending edits folded in, by the code that the nodes judge and fold with. So an
 //! edit shows at once, the edits of others show beneath it, and an edit that fails needs no rollback: it is left out.
 
+mod commands;
+
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use jam_proto::author::Author;
 use jam_proto::command::{Command, Rejection};
-use jam_proto::error_code::ErrorCode;
 use jam_proto::event::{Event, EventKind, Song};
 use jam_proto::ids::{EntryId, Revision};
 use jam_proto::level::FeatureLevel;
@@ -16,12 +17,15 @@ use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::SubmitReply;
 
+use self::commands::{named, replaces, why_not};
 use super::rights;
 use crate::print::text;
 
 /// Each event has all pending edits folded in anew, and each edit takes a round trip.
 pub(super) const PENDING_MAX: usize = 200;
 pub(super) const CURRENT_STAYS: &str = "the current song stays first; skip it, or move others";
+pub(super) const STILL_PENDING: &str =
+    "your last edit is still pending; undo it when it is confirmed";
 const NO_ROOM: &str = "the room is not known yet; try again in a moment";
 
 /// One command, and what belongs to it.
@@ -54,6 +58,10 @@ impl Edit {
 
     pub fn undone_by(self, undo: Self) -> Self {
         Self { undo: Some(Box::new(undo)), ..self }
+    }
+
+    pub fn is_reversible(&self) -> bool {
+        self.song.is_some() || self.undo.is_some()
     }
 }
 
@@ -118,14 +126,24 @@ impl Edits {
         }
     }
 
-    /// Says whether the queue is derived from an order. The undo from before no longer holds.
+    /// Says whether the queue is derived from an order.
     pub fn set_ordered(&mut self, is_ordered: bool) {
         self.is_ordered = is_ordered;
-        self.forget_undo();
     }
 
+    /// Also that of the edits which are still pending.
     pub fn forget_undo(&mut self) {
+        self.batch += 1;
         self.undo.clear();
+    }
+
+    /// For what a command line has done.
+    pub fn push_undo(&mut self, undo: Edit) {
+        self.undo.push(undo);
+    }
+
+    pub fn is_sending(&self) -> bool {
+        self.in_flight().is_some()
     }
 
     pub fn answered(&self) -> Revision {
@@ -172,12 +190,6 @@ impl Edits {
             }
         } else if let Some(sent) = self.pending.iter_mut().find(|it| it.stage == Stage::Sent) {
             sent.stage = Stage::Seen;
-        } else if !matches!(event.kind, EventKind::MemberChanged { .. }) {
-            // It came from the command line, or from another device.
-            self.undo.clear();
-            if let EventKind::Enqueued { entry, .. } = &event.kind {
-                self.undo.push(Edit::new(Command::Remove { entry: entry.id }));
-            }
         }
     }
 
@@ -193,8 +205,7 @@ impl Edits {
         {
             (last.edit.command, last.at) = (edit.command.clone(), at);
         } else if !edits.is_empty() {
-            self.batch += 1;
-            self.undo.clear();
+            self.forget_undo();
             self.queue(edits, at, Some(self.batch));
         }
         self.predict();
@@ -207,7 +218,7 @@ impl Edits {
     /// A sentence that says why that makes no sense.
     pub fn undo(&mut self, at: SharedTime) -> Result<(), String> {
         if self.pending.iter().any(|pending| !matches!(pending.stage, Stage::Done(_))) {
-            return Err("your last edit is still pending; undo it when it is confirmed".to_owned());
+            return Err(STILL_PENDING.to_owned());
         }
         if self.undo.is_empty() {
             return Err("there is no edit of yours that can still be undone".to_owned());
@@ -363,34 +374,4 @@ fn apply(
         room.fold(&event).expect("the event carries the next revision");
     }
     Ok(judged)
-}
-
-/// The entry that a command of the queue is about, and the one that it puts it in front of.
-fn named(command: &Command) -> [Option<EntryId>; 2] {
-    match *command {
-        Command::Remove { entry } | Command::Jump { entry } => [Some(entry), None],
-        Command::Move { entry, before } => [Some(entry), before],
-        _ => [None, None],
-    }
-}
-
-/// Whether a command makes the one before it needless. So a key that is held down does not pile up commands.
-fn replaces(command: &Command, earlier: &Command) -> bool {
-    match (command, earlier) {
-        (Command::Move { entry, .. }, Command::Move { entry: same, .. })
-        | (Command::Seek { entry, .. }, Command::Seek { entry: same, .. }) => entry == same,
-        _ => false,
-    }
-}
-
-/// A rejection for somebody who sees the queue, and not the numbers of its entries.
-fn why_not(rejection: &Rejection) -> String {
-    match rejection {
-        gone if gone.code() == ErrorCode::EntryUnknown => "that song has left the queue",
-        Rejection::NotCurrent { .. } => "the room has moved on to another song",
-        Rejection::AlreadySkipped(_) => "that song is already skipped",
-        Rejection::EntryCurrent(_) => CURRENT_STAYS,
-        other => return other.to_string(),
-    }
-    .to_owned()
 }

@@ -7,6 +7,9 @@ mod input;
 mod mouse;
 mod order;
 mod playlists;
+mod removals;
+mod typed;
+mod undo;
 
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -23,6 +26,7 @@ use jam_proto::wire::v1 as wire;
 use ratatui::layout::Rect;
 use tui_input::Input;
 
+use self::undo::LastEdit;
 use super::action::{Action, View};
 use super::cursor::Cursor;
 use super::details::Details;
@@ -129,6 +133,7 @@ pub(super) struct Model {
     /// Of the last frame.
     pub targets: Vec<(Rect, Target)>,
     pub notices: OrderNotices,
+    last_edit: LastEdit,
     details: Option<Box<Details>>,
     /// The song that the mouse holds.
     grabbed: Option<EntryId>,
@@ -178,6 +183,7 @@ impl Model {
             health_log: Log::default(),
             targets: Vec::new(),
             notices: OrderNotices::default(),
+            last_edit: LastEdit::default(),
             details: None,
             grabbed: None,
             is_quitting: false,
@@ -190,6 +196,9 @@ impl Model {
     pub fn see(&mut self, look: ListenerSnapshot) {
         let is_first = self.room().is_none();
         self.look = look;
+        if let Some(typed) = self.last_edit.typed.as_mut().filter(|_| self.last_edit.jobs == 0) {
+            typed.ended = typed.ended.or(self.look.now);
+        }
         if let Some(room) = &self.look.room {
             self.edits.follow(room);
         }
@@ -296,12 +305,9 @@ impl Model {
         // Only the room before it knows what a song that was removed is called.
         let is_gone = matches!(event.kind, EventKind::Removed { .. });
         let words = event_text(event, if is_gone { self.look.room.as_deref() } else { room });
-        // A change of the order has its own undo.
-        let is_of_change =
-            !self.changes.pending.is_empty() || event.revision.0 <= self.changes.answered;
         self.edits.hear(event);
-        if is_of_change {
-            self.edits.forget_undo();
+        if event.kind == EventKind::OrderChanged {
+            self.follow_unnamed_change(event);
         }
         self.notices.push(event, words, self.look.raw_ns);
         self.announce();

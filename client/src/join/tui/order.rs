@@ -1,7 +1,7 @@
 //! The whole order as a list: the cursor, the marks and the search, over rows of which only some have been read.
 
 pub(super) mod changes;
-mod moves;
+pub(super) mod moves;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -168,8 +168,7 @@ pub(super) fn song_name(row: &OrderRow) -> String {
     name.unwrap_or_else(|| "a song that you can't see yet".to_owned())
 }
 
-/// The entries know the turns only in a room of uploads.
+/// The entries alone do not know the turns of a room with an order.
 fn is_more_than_entry(row: &OrderRow) -> bool {
-    let is_from_folder = row.song.as_ref().is_some_and(|song| !song.source.is_empty());
-    row.entry == 0 || row.group != 0 || row.upvotes > 0 || row.round.is_some() && is_from_folder
+    row.entry == 0 || row.group != 0 || row.upvotes > 0 || row.round.is_some()
 }

@@ -3,6 +3,7 @@
 mod edits;
 mod habits;
 mod order;
+mod undo;
 mod views;
 
 use std::collections::BTreeMap;

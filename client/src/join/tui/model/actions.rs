@@ -28,9 +28,6 @@ impl Model {
         {
             return self.typed_ahead.push(action);
         }
-        if !matches!(action, Action::Undo | Action::Go(_) | Action::Mark) {
-            self.library.undo.clear();
-        }
         if self.act_on_collection(action) || self.take_for_order(action) {
             return;
         }
@@ -171,9 +168,11 @@ impl Model {
 
     pub(super) fn jump_to(&mut self, entry: EntryId) {
         let jump = Edit::new(Command::Jump { entry });
-        let is_current = self.sounding().entry.is_some_and(|current| current.id == entry);
-        let back = Edit::new(Command::Back { entry: Some(entry) });
-        self.submit(vec![if is_current { jump } else { jump.undone_by(back) }]);
+        let undo = match self.sounding().entry.is_some_and(|current| current.id == entry) {
+            true => Command::Pause { entry: Some(entry) },
+            false => Command::Back { entry: Some(entry) },
+        };
+        self.submit(vec![jump.undone_by(Edit::new(undo))]);
     }
 
     fn act_in_library(&mut self, action: Action) {
@@ -218,11 +217,11 @@ impl Model {
             }
         }
         if !items.flags.item.is_empty() {
-            self.effects.push(Effect::Run(Box::new(AnyVerb::AddItems(items))));
+            self.start_job(Box::new(AnyVerb::AddItems(items)));
         }
         if !words.is_empty() {
             let add = Verb::Add(AddArgs { words, next, dry_run: false });
-            return self.effects.push(Effect::Run(Box::new(AnyVerb::Core(add))));
+            return self.start_job(Box::new(AnyVerb::Core(add)));
         }
         if next {
             // Each goes right behind the current song.

@@ -10,6 +10,7 @@ use crate::join::tui::action::View;
 use crate::join::tui::fetches::Fetched;
 use crate::join::tui::jobs::{Ended, Purpose};
 use crate::join::tui::messages::Tone;
+use crate::print::output::UNCHANGED;
 use crate::print::text;
 
 impl Model {
@@ -19,6 +20,12 @@ impl Model {
             Ok(reply) => return self.edits.done(&reply),
             Err(failure) => failure,
         };
+        let failure = match failure.code() {
+            ErrorCode::NoHistory if self.order.shown().is_some() => {
+                Failure::refused(ErrorCode::NoHistory, "there is no earlier song")
+            }
+            _ => failure,
+        };
         let doing = self.edits.failed().map(|command| self.doing(&command)).unwrap_or_default();
         // Somebody else was quicker with one song. Any other failure would meet the edits behind it too.
         let dropped = match failure.code() {
@@ -26,6 +33,7 @@ impl Model {
             _ => self.edits.give_up(),
         };
         self.waiting_keys.clear();
+        self.changes.undo.clear();
         self.tell_failure(&doing, dropped, &failure);
     }
 
@@ -70,7 +78,13 @@ impl Model {
 
     /// Shows what a command has printed: one line as a toast, more on a page.
     pub fn end_job(&mut self, Ended { purpose, mut lines, result }: Ended) {
+        self.last_edit.jobs = self.last_edit.jobs.saturating_sub(1);
         if std::mem::take(&mut self.library.is_editing) {
+            let is_in_part = lines.iter().any(|line| line.starts_with(UNCHANGED));
+            if is_in_part && !self.library.undo.is_empty() {
+                self.last_edit.obstacle =
+                    Some("it was that way before, at least in part".to_owned());
+            }
             self.library.outdate();
             if result.is_err() {
                 self.library.undo.clear();

@@ -13,6 +13,8 @@ use crate::join::tui::action::{Action, Control};
 use crate::join::tui::desktop::{Playing, Request};
 use crate::join::tui::edits::Edit;
 use crate::join::tui::messages::Tone;
+use crate::join::tui::order::changes::{Call, Change};
+use crate::join::tui::order::song_name;
 use crate::join::tui::rights::{self, ANOTHERS};
 use crate::join::volume::Volume;
 use crate::listener::reaction::meant_by_skip;
@@ -59,9 +61,13 @@ impl Model {
         match control {
             Control::Toggle => self.set_playing(!self.sounding().playing),
             Control::Skip => self.skip(),
-            Control::Back => self.submit(vec![Edit::new(Command::Back { entry: self.current() })]),
+            Control::Back => self.go_back(),
             Control::Vote => match self.meant() {
-                Some(entry) => self.submit(vec![Edit::new(Command::Vote { entry, present: 0 })]),
+                Some(entry) => {
+                    let vote = Edit::new(Command::Vote { entry, present: 0 });
+                    let undo = Change::new(Call::WithdrawVote, "");
+                    self.submit_undone_by(vec![vote], self.order.window.is_some().then_some(undo));
+                }
                 None => self.tell(Tone::Refused, DRY),
             },
             Control::Rewind => self.seek(SeekTo::By(Flicks::from_secs(-STEP_SECS))),
@@ -90,14 +96,6 @@ impl Model {
         self.submit_with_undo(seek(to.from(position, current.length())), seek(position));
     }
 
-    /// Shows edits at once and has them sent, or says why not.
-    pub(super) fn submit(&mut self, edits: Vec<Edit>) {
-        match self.edits.submit(edits, self.at()) {
-            Ok(()) => self.changes.undo.clear(),
-            Err(why) => self.tell(Tone::Refused, why),
-        }
-    }
-
     fn submit_with_undo(&mut self, command: Command, undo: Command) {
         self.submit(vec![Edit::new(command).undone_by(Edit::new(undo))]);
     }
@@ -123,6 +121,19 @@ impl Model {
         }
         let next = self.queue.entries().get(1).map(|next| next.id);
         self.submit_with_undo(skip, Command::Back { entry: next });
+    }
+
+    /// In an order a skip would not undo it, since requests go ahead of the list's song.
+    fn go_back(&mut self) {
+        let back = Command::Back { entry: self.current() };
+        let left = self.order.shown().and_then(|window| window.head.current.as_ref());
+        let replay = left.map(|row| Change::new(Call::Play(row.row.clone()), song_name(row)));
+        match self.room().and_then(|room| room.history_at(self.at()).pop()) {
+            Some(played) if replay.is_none() => {
+                self.submit_with_undo(back, Command::Skip { entry: played.id });
+            }
+            _ => self.submit_undone_by(vec![Edit::new(back)], replay),
+        }
     }
 
     fn current(&self) -> Option<EntryId> {

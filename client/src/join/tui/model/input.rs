@@ -150,9 +150,8 @@ impl Model {
         if line.trim().is_empty() {
             return;
         }
-        self.library.undo.clear();
         match command_line::read(line) {
-            Ok(Asked::Run(verb)) => self.effects.push(Effect::Run(verb)),
+            Ok(Asked::Run(verb)) => self.start_job(verb),
             Ok(Asked::Help(help)) => {
                 self.open(Page::Text(help.lines().map(str::to_owned).collect()))
             }

@@ -4,15 +4,13 @@ use std::sync::Arc;
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::EntryId;
-use jam_proto::order::RowId;
 use jam_proto::wire::v1::{OrderRow, Row};
 
 use super::Model;
 use super::actions::HIDDEN_NEIGHBOURS;
 use crate::error::Failure;
-use crate::join::order::{LIST, OrderWindow};
+use crate::join::order::{LIST, OrderWindow, REQUEST};
 use crate::join::tui::action::{Action, Control, Shift, View};
 use crate::join::tui::edits::{CURRENT_STAYS, Edit, PENDING_MAX};
 use crate::join::tui::messages::Tone;
@@ -50,13 +48,17 @@ impl Model {
                     self.order.is_needed = true;
                     self.leave_entries();
                 }
-                if matches!(change.call, Call::Play(_) | Call::PlayList(_) | Call::Shuffle(_)) {
+                if matches!(
+                    change.call,
+                    Call::Play(_) | Call::PlayList(_) | Call::UndoList | Call::Shuffle(_)
+                ) {
                     self.drop_keys_for_rows();
                 }
                 self.changes.answered = revision;
-                self.changes.undo.extend(change.undo.map(|undo| match undo {
+                self.changes.undo.extend(change.undo.into_iter().map(|undo| match undo {
                     Call::Play(_) => Change::new(undo, "the song before"),
-                    _ => Change::new(undo, change.subject),
+                    Call::UndoList | Call::Shuffle(_) => Change::new(undo, ""),
+                    _ => Change::new(undo, change.subject.clone()),
                 }));
                 self.tell(Tone::Done, words);
             }
@@ -78,26 +80,6 @@ impl Model {
     pub fn has_voted(&self) -> bool {
         let current = self.room().zip(self.sounding().entry);
         current.is_some_and(|(room, entry)| room.votes(entry.id).voters.contains(&self.user))
-    }
-
-    pub fn can_undo(&self) -> bool {
-        self.edits.can_undo()
-            || !self.changes.undo.is_empty()
-            || !self.library.undo.is_empty()
-            || self.undoes_clear()
-    }
-
-    /// Whether the undo key restores a cleared queue. While nothing else is requested, it does so whoever cleared it.
-    pub fn undoes_clear(&self) -> bool {
-        let Some(window) = self.order.window.as_ref().filter(|it| it.head.can_undo_clear) else {
-            return false;
-        };
-        let is_last = self
-            .changes
-            .undo
-            .last()
-            .map_or(window.head.requests == 0, |it| it.call == Call::UndoClear);
-        is_last && !self.edits.can_undo() && self.is_dj()
     }
 
     /// Whether Enter plays the open list of the Library view, rather than add one song.
@@ -139,20 +121,9 @@ impl Model {
             }
             let own = event.filter(|event| event.by == self.user);
             self.tell(if own.is_some() { Tone::Done } else { Tone::News }, words);
-            if let Some(event) = own.filter(|_| self.changes.pending.is_empty()) {
-                self.changes.undo = Vec::from_iter(self.undo_of(&event));
+            if let Some(event) = own {
+                self.follow_own_event(&event);
             }
-        }
-    }
-
-    pub(super) fn undo(&mut self) {
-        if self.undoes_clear() {
-            self.change(None, vec![Change::new(Call::UndoClear, "")]);
-        } else if self.changes.undo.is_empty() {
-            let undone = self.edits.undo(self.at());
-            undone.unwrap_or_else(|why| self.tell(Tone::Refused, why));
-        } else {
-            self.change(None, self.changes.undo.iter().rev().cloned().collect());
         }
     }
 
@@ -161,7 +132,8 @@ impl Model {
         // Any seed will do that differs from one key to the next.
         let shuffle = Command::Shuffle { seed: self.look.raw_ns as u64 };
         if self.order.shown().and_then(OrderWindow::list).is_some() {
-            self.change(Some(shuffle), vec![Change::new(Call::Shuffle(is_on), "")]);
+            let undo = Some(Call::Shuffle(self.is_shuffled()));
+            self.change(Some(shuffle), vec![Change::new(Call::Shuffle(is_on), "").undone_by(undo)]);
         } else if is_on {
             self.submit(vec![Edit::new(shuffle)]);
         }
@@ -169,7 +141,9 @@ impl Model {
 
     pub(super) fn play_open_list(&mut self) {
         if let Some((song, list)) = self.library.list_from_selected() {
-            self.change(None, vec![Change::new(Call::PlayList(Box::new(list)), song)]);
+            let restores = self.order.window.as_ref().is_some_and(|it| it.head.can_restore_lists);
+            let change = Change::new(Call::PlayList(Box::new(list)), song);
+            self.change(None, vec![change.undone_by(restores.then_some(Call::UndoList))]);
         }
     }
 
@@ -189,6 +163,9 @@ impl Model {
         if self.order.shown().is_some_and(|old| window.is_none_or(|new| !new.has_same_list(old))) {
             self.drop_keys_for_rows();
             self.changes.undo.retain(|undo| undo.call.row().is_none());
+        }
+        if let Some(window) = window {
+            self.follow_started_list(window);
         }
         self.order.follow(window.cloned());
         match (was_shown, self.order.shown().is_some()) {
@@ -262,29 +239,23 @@ impl Model {
     fn act_on_row(&mut self, action: Action, row: &OrderRow) {
         let (id, subject) = (row.row.clone(), song_name(row));
         let current = self.order.shown().and_then(|window| window.head.current.as_ref());
+        // From level 16, *Previous* returns to a request that a song of the list has cut off.
+        let returns = current.is_some_and(|it| it.section == REQUEST)
+            && self.order.shown().is_some_and(|window| window.head.can_restore_lists);
         match action {
             Action::Upvote => {
                 let undo = Some(Call::Upvote(id.clone(), row.upvoted));
-                let change = Change { call: Call::Upvote(id, !row.upvoted), subject, undo };
+                let change = Change::new(Call::Upvote(id, !row.upvoted), subject).undone_by(undo);
                 self.change(Some(Command::Vote { entry: ANOTHERS, present: 0 }), vec![change]);
             }
-            Action::RemoveGroup if row.group == 0 => {
-                self.tell(Tone::Refused, "this song was not requested with an album or a playlist");
-            }
-            Action::RemoveGroup => {
-                let change = Change::new(Call::RemoveGroup(id), text::clean(&row.group_title));
-                self.change(
-                    (!row.own).then_some(Command::Remove { entry: ANOTHERS }),
-                    vec![change],
-                );
-            }
-            _ if row.entry != 0 && (row.section != LIST || current == Some(row)) => {
+            Action::RemoveGroup => self.remove_group(row),
+            _ if row.entry != 0 && (row.section != LIST || current == Some(row) || returns) => {
                 self.jump_to(EntryId(row.entry));
             }
             _ => {
                 let undo =
                     current.filter(|it| it.section == LIST).map(|it| Call::Play(it.row.clone()));
-                let change = Change { call: Call::Play(id), subject, undo };
+                let change = Change::new(Call::Play(id), subject).undone_by(undo);
                 self.change(Some(Command::Jump { entry: ANOTHERS }), vec![change]);
             }
         }
@@ -298,47 +269,6 @@ impl Model {
         let entry = self.queue.selected()?;
         let song = Some(Row { title: text::entry_song(entry), ..Row::default() });
         Some(OrderRow { row: entry.id.to_string(), song, ..OrderRow::default() })
-    }
-
-    /// In a plain queue. Adding a song again would make it the user's, so only the nodes can undo the removal of somebody else's.
-    pub(super) fn remove_queued(&mut self) {
-        let edits = self.queue.removals();
-        let entries = edits.iter().filter_map(|edit| match edit.command {
-            Command::Remove { entry } => self.room()?.entry(entry),
-            _ => None,
-        });
-        let entries: Vec<_> = entries.collect();
-        let restores = self.order.window.as_ref().is_some_and(|it| it.head.can_restore_requests);
-        if !restores
-            || entries.iter().all(|it| it.added_by == self.user || it.added_by.is_automatic())
-        {
-            return self.submit(edits);
-        }
-        let removal = |entry: &jam_proto::event::Entry| Change {
-            call: Call::Remove(entry.id.to_string()),
-            subject: text::entry_song(entry),
-            undo: Some(Call::Restore(RowId::Request(entry.id.0).to_string())),
-        };
-        self.change(
-            Some(Command::Remove { entry: ANOTHERS }),
-            entries.iter().map(removal).collect(),
-        );
-    }
-
-    fn remove_rows(&mut self) {
-        let chosen = self.order.chosen();
-        if chosen.is_empty() {
-            let current = self.order.selected().map(|(_, row)| EntryId(row.entry));
-            let removal = current.and_then(|entry| {
-                let undo = Edit::add(&self.room()?.entry(entry)?.song, true);
-                Some(Edit::new(Command::Remove { entry }).undone_by(undo))
-            });
-            return self.submit(Vec::from_iter(removal));
-        }
-        let right =
-            chosen.iter().any(|(_, row)| !row.own).then_some(Command::Remove { entry: ANOTHERS });
-        let removals = self.order.removals(self.edits.expect_right(&MOVE, self.at()).is_ok());
-        self.change(right, removals);
     }
 
     fn move_rows(&mut self, shift: Shift) {
@@ -355,7 +285,7 @@ impl Model {
     }
 
     /// Has the changes of one key sent, if the user may send the command that they resemble.
-    fn change(&mut self, right: Option<Command>, changes: Vec<Change>) {
+    pub(super) fn change(&mut self, right: Option<Command>, changes: Vec<Change>) {
         if let Some(Err(why)) = right.map(|command| self.edits.expect_right(&command, self.at())) {
             self.tell(Tone::Refused, why);
         } else if self.order.window.is_none() {
@@ -364,33 +294,7 @@ impl Model {
                 "that needs a connection to a cluster at feature level 12 or later",
             );
         } else if !changes.is_empty() {
-            self.edits.forget_undo();
-            self.changes.undo.clear();
-            self.changes.pending.extend(changes);
-        }
-    }
-
-    /// For what the user did with a command, or on another device.
-    fn undo_of(&self, event: &Event) -> Option<Change> {
-        match &event.kind {
-            EventKind::Cleared => {
-                self.order.window.as_ref().map(|_| Change::new(Call::UndoClear, ""))
-            }
-            EventKind::Enqueued { entry, .. } if event.revision > self.edits.answered() => {
-                let row = self.order.shown()?.row_of(entry.id);
-                let album =
-                    row.filter(|row| row.group != 0).map(|row| text::clean(&row.group_title));
-                let id = row.map_or_else(|| entry.id.to_string(), |row| row.row.clone());
-                Some(Change::new(
-                    if album.is_some() || row.is_none() {
-                        Call::RemoveGroup(id)
-                    } else {
-                        Call::Remove(id)
-                    },
-                    album.unwrap_or_else(|| text::entry_song(entry)),
-                ))
-            }
-            _ => None,
+            self.send_changes(changes);
         }
     }
 }

@@ -34,12 +34,10 @@ impl Model {
                     self.run(&format!("podcast show {id}"));
                 }
             }
-            (Action::Undo, _) if !self.library.undo.is_empty() => {
-                std::mem::take(&mut self.library.undo).iter().for_each(|line| self.run_edit(line));
-            }
-            (Action::Like, _) => self.run_on_chosen("like"),
+            (Action::Undo, _) if !self.library.undo.is_empty() => self.undo(),
+            (Action::Like, _) => self.run_on_chosen("like", "unlike"),
             (Action::Unlike, _) | (Action::Remove, Some(Collection::Likes(_))) => {
-                self.run_on_chosen("unlike")
+                self.run_on_chosen("unlike", "like")
             }
             (Action::ToPlaylist, _) => {
                 if let Some(ids) = self.chosen_ids() {
@@ -53,7 +51,7 @@ impl Model {
                 self.run("playlist play likes --next")
             }
             (Action::Remove, Some(Collection::Playlist(id))) if id == LIKES => {
-                self.run_on_chosen("unlike")
+                self.run_on_chosen("unlike", "like")
             }
             (Action::Remove, Some(Collection::Playlist(id))) => self.remove_entries(&id),
             (Action::Shift(shift), Some(Collection::Playlist(id))) => self.move_entry(&id, shift),
@@ -119,14 +117,15 @@ impl Model {
         }
     }
 
-    fn run_on_chosen(&mut self, command: &str) {
+    fn run_on_chosen(&mut self, command: &str, undo: &str) {
         if let Some(ids) = self.chosen_ids() {
             self.run_edit(&format!("{command} {ids}"));
+            self.library.undo = vec![format!("{undo} {ids}")];
         }
     }
 
     /// Later keys wait for its result, so that they act on the rows that the user expects.
-    fn run_edit(&mut self, line: &str) {
+    pub(super) fn run_edit(&mut self, line: &str) {
         let before = self.effects.len();
         self.run(line);
         self.library.is_editing |= self.effects.len() > before;

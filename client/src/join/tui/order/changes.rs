@@ -21,7 +21,7 @@ pub(in crate::join::tui) enum Call {
     Play(String),
     Remove(String),
     RemoveGroup(String),
-    /// Undoes the removal of a row.
+    /// Undoes the removal of a row, or its move from the list to the requests.
     Restore(String),
     /// An empty `before` is the end of the row's section.
     Move {
@@ -32,6 +32,7 @@ pub(in crate::join::tui) enum Call {
     Upvote(String, bool),
     Shuffle(bool),
     UndoClear,
+    UndoList,
     WithdrawVote,
     /// Requests the song with this id, and moves it ahead of a row.
     Request {
@@ -46,7 +47,8 @@ pub(in crate::join::tui) struct Change {
     pub call: Call,
     /// The song or album, for messages.
     pub subject: String,
-    pub undo: Option<Call>,
+    /// What takes it back, from the end on. Empty: nothing does.
+    pub undo: Vec<Call>,
 }
 
 /// What came of a change.
@@ -85,7 +87,24 @@ impl Call {
 
 impl Change {
     pub fn new(call: Call, subject: impl Into<String>) -> Self {
-        Self { call, subject: subject.into(), undo: None }
+        Self { call, subject: subject.into(), undo: Vec::new() }
+    }
+
+    pub fn undone_by(self, undo: Option<Call>) -> Self {
+        Self { undo: Vec::from_iter(undo), ..self }
+    }
+
+    /// Why it cannot be undone, if so.
+    pub fn obstacle(&self) -> Option<String> {
+        let why = match self.call {
+            _ if !self.undo.is_empty() => return None,
+            Call::PlayList(_) => "going back to an earlier list needs feature level 16",
+            Call::RemoveGroup(_) => "not all of those songs were kept; request them again",
+            Call::Move { .. } | Call::Next(_) => "the song can't return to its place; move it",
+            Call::WithdrawVote => "you have withdrawn your vote; vote again",
+            _ => return Some(format!("{} has no undo", self.doing())),
+        };
+        Some(why.to_owned())
     }
 
     /// Such as `removing Slow Tide`.
@@ -108,6 +127,7 @@ impl Change {
             Call::Shuffle(true) => ("turning shuffle on", "shuffle is on"),
             Call::Shuffle(false) => ("turning shuffle off", "shuffle is off"),
             Call::UndoClear => ("restoring the queue", "restored the queue"),
+            Call::UndoList => ("taking back the list", "took back the list"),
             Call::WithdrawVote => ("withdrawing your vote", "withdrew your vote to skip"),
             Call::Request { .. } => ("requesting", "requested"),
         }
@@ -142,6 +162,7 @@ impl Sender {
             Call::Shuffle(true) => "shuffle_on",
             Call::Shuffle(false) => "shuffle_off",
             Call::UndoClear => "undo_clear",
+            Call::UndoList => "undo_list",
             Call::WithdrawVote => "withdraw_vote",
             Call::Move { before: next, .. } => {
                 before = next;

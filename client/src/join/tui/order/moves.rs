@@ -4,24 +4,23 @@ use jam_proto::wire::v1::OrderRow;
 
 use super::changes::{Call, Change};
 use super::{OrderList, song_name};
-use crate::join::order::{LIST, REQUEST};
+use crate::join::order::{LIST, OrderWindow, REQUEST};
 use crate::join::tui::action::Shift;
 
 impl OrderList {
     /// The last row goes first, so an undo brings them back in their order. Below feature level 14 it requests them again, and with
     /// `may_move` it also returns them to their positions.
     pub fn removals(&mut self, may_move: bool) -> Vec<Change> {
-        let restores_requests = self.shown().is_some_and(|it| it.head.can_restore_requests);
         let removal = |(at, row): (usize, OrderRow)| {
             let mut later = (at + 1..).map_while(|at| self.shown()?.rows.get(&at));
             let next = later.find(|it| !self.marked.contains_key(&it.row));
             let before =
                 next.filter(|it| may_move && it.section == REQUEST).map(|it| it.row.clone());
             let id = row.song.as_ref().map(|song| song.id.clone()).filter(|id| !id.is_empty());
-            let is_restorable = row.section == LIST || row.section == REQUEST && restores_requests;
+            let is_restorable = self.shown().is_some_and(|window| window.can_restore(&row));
             let restore = is_restorable.then(|| Call::Restore(row.row.clone()));
             let undo = restore.or(id.map(|id| Call::Request { id, before }));
-            Change { call: Call::Remove(row.row.clone()), subject: song_name(&row), undo }
+            Change::new(Call::Remove(row.row.clone()), song_name(&row)).undone_by(undo)
         };
         let removals = self.chosen().into_iter().rev().map(removal).collect();
         self.marked.clear();
@@ -43,7 +42,6 @@ impl OrderList {
             let mut later = (from + 1..).map_while(|at| rows.get(&at));
             let next = later.find(|it| shift != Shift::Next || !is_chosen(it));
             let is_known = next.is_some() || from + chosen.len() >= window.len();
-            // A song that becomes a request can't return to its section.
             let stays = |to| window.heading(to) == window.heading(from);
             let to = match shift {
                 Shift::Next => first,
@@ -51,7 +49,10 @@ impl OrderList {
                 Shift::Down if from + 1 < window.len() && stays(from + 1) => from + 1,
                 _ => continue,
             };
-            let undo = (is_known && stays(to)).then(|| ahead_of(row, next));
+            let undo = match stays(to) {
+                true => is_known.then(|| ahead_of(row, next)),
+                false => return_to_list(row, &window),
+            };
             let call = match shift {
                 Shift::Next => Call::Next(id.clone()),
                 _ if is_chosen(rows.get(&to)?) => continue,
@@ -64,7 +65,7 @@ impl OrderList {
                 rows.insert(from, passed);
             }
             self.landing = Some((id, to));
-            changes.push(Change { call, subject: song_name(row), undo });
+            changes.push(Change::new(call, song_name(row)).undone_by(undo));
         }
         Some(changes)
     }
@@ -80,15 +81,23 @@ impl OrderList {
             _ => Call::Move { row: id.clone(), before: window.rows.get(&to)?.row.clone() },
         };
         let stays = to > from || window.heading(to) == window.heading(from);
-        let undo = stays.then(|| ahead_of(row, window.rows.get(&(from + 1))));
+        let undo = match stays {
+            true => Some(ahead_of(row, window.rows.get(&(from + 1)))),
+            false => return_to_list(row, &window),
+        };
         self.landing = Some((id, to));
         self.find_rows(Some(from));
-        Some(Change { call, subject: song_name(row), undo })
+        Some(Change::new(call, song_name(row)).undone_by(undo))
     }
 }
 
+/// Undoes the move of a row that has become a request. A pick stays one.
+fn return_to_list(row: &OrderRow, window: &OrderWindow) -> Option<Call> {
+    (row.section == LIST && window.head.can_restore_lists).then(|| Call::Restore(row.row.clone()))
+}
+
 /// Moves a row ahead of another of its section, or else to the end of that.
-fn ahead_of(row: &OrderRow, next: Option<&OrderRow>) -> Call {
+pub(in crate::join::tui) fn ahead_of(row: &OrderRow, next: Option<&OrderRow>) -> Call {
     let before = next.filter(|next| next.section == row.section).map(|next| next.row.clone());
     Call::Move { row: row.row.clone(), before: before.unwrap_or_default() }
 }

@@ -19,7 +19,7 @@ use crate::join::order::OrderWindow;
 const SONGS: usize = 100_000;
 
 /// The Queue view. Ann and Sam have a request each, ahead of Bob's shuffled list.
-fn scene() -> Scene {
+pub(super) fn scene() -> Scene {
     let mut scene = Scene::new(&["No.0", "No.1", "No.2"]);
     read(&mut scene);
     scene.press("2");
@@ -62,13 +62,17 @@ fn row(at: usize) -> OrderRow {
 
 /// The screen gets the first rows, and those that it asks for.
 fn read(scene: &mut Scene) {
+    read_with(scene, |_| {});
+}
+
+pub(super) fn read_with(scene: &mut Scene, change: fn(&mut OrderPage)) {
     let list = PlayingList {
         title: "All songs".into(),
         by: "bob".into(),
         shuffle: true,
         ..Default::default()
     };
-    let mut window = OrderWindow::new(OrderPage {
+    let mut page = OrderPage {
         revision: scene.room.revision().0,
         current: Some(row(0)),
         rows: (1..60).map(row).collect(),
@@ -76,7 +80,9 @@ fn read(scene: &mut Scene) {
         from_list: SONGS as u32 - 3,
         list: Some(list),
         ..OrderPage::default()
-    });
+    };
+    change(&mut page);
+    let mut window = OrderWindow::new(page);
     window
         .rows
         .extend(scene.model.order.visible().filter(|at| *at < SONGS).map(|at| (at, row(at))));
@@ -84,7 +90,7 @@ fn read(scene: &mut Scene) {
 }
 
 /// The node accepts all pending changes.
-fn accept(scene: &mut Scene) -> Vec<Call> {
+pub(super) fn accept(scene: &mut Scene) -> Vec<Call> {
     let calls: Vec<Call> = scene.model.changes.pending.iter().map(|it| it.call.clone()).collect();
     for _ in &calls {
         scene
@@ -146,7 +152,7 @@ fn keys_name_rows_and_are_undone() {
         ("jU", vec![Call::Upvote("r1".into(), false)], vec![Call::Upvote("r1".into(), true)]),
         ("jjX", vec![Call::RemoveGroup("r2".into())], vec![]),
         ("jjjjj\r", vec![Call::Play("l5".into())], vec![Call::Play("l0".into())]),
-        ("S", vec![Call::Shuffle(false)], vec![]),
+        ("S", vec![Call::Shuffle(false)], vec![Call::Shuffle(true)]),
     ] {
         let mut scene = scene();
         scene.press(keys);

@@ -1,0 +1,180 @@
+//! What reverses a command that was typed on the screen. It is worked out from the command's events and the room before it.
+
+use std::sync::Arc;
+
+use jam_proto::command::Command;
+use jam_proto::event::{Entry, Event, EventKind};
+use jam_proto::ids::EntryId;
+use jam_proto::room::Room;
+use jam_proto::time::SharedTime;
+
+use crate::cli::{AnyVerb, OrderVerb, Verb};
+use crate::join::order::{LIST, OrderWindow};
+use crate::join::tui::order::changes::{Call, Change};
+use crate::join::tui::order::moves::ahead_of;
+use crate::join::tui::order::song_name;
+use crate::print::text;
+
+/// A command that changes something, and the room when it began.
+pub(super) struct Typed {
+    /// When it was seen to have ended.
+    pub ended: Option<SharedTime>,
+    /// It has started a list.
+    pub has_list: bool,
+    kind: Kind,
+    room: Option<Arc<Room>>,
+    window: Option<Arc<OrderWindow>>,
+    began: SharedTime,
+}
+
+/// What one event adds to the undo.
+pub(super) enum Reversal {
+    Command(Command),
+    Change(Change),
+    /// The event only accompanies the edit.
+    Nothing,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    AddFiles,
+    AddItems,
+    Remove,
+    Seek,
+    Back,
+    /// Any other command whose events show all that it does.
+    Control,
+    Other,
+}
+
+impl Typed {
+    pub fn new(
+        verb: &AnyVerb,
+        room: Option<Arc<Room>>,
+        window: Option<Arc<OrderWindow>>,
+        began: SharedTime,
+    ) -> Self {
+        let kind = match verb {
+            AnyVerb::Core(Verb::Add(_)) => Kind::AddFiles,
+            AnyVerb::AddItems(_) | AnyVerb::Collection(_) => Kind::AddItems,
+            AnyVerb::Core(Verb::Remove { .. }) => Kind::Remove,
+            AnyVerb::Core(Verb::Seek { .. }) => Kind::Seek,
+            AnyVerb::Core(Verb::Back(_)) => Kind::Back,
+            AnyVerb::Core(
+                Verb::Play(_)
+                | Verb::Pause(_)
+                | Verb::Toggle(_)
+                | Verb::Skip { .. }
+                | Verb::Move(_)
+                | Verb::Clear(_)
+                | Verb::Repeat(_),
+            )
+            | AnyVerb::Order(OrderVerb::Move(_)) => Kind::Control,
+            _ => Kind::Other,
+        };
+        Self { ended: None, has_list: false, kind, room, window, began }
+    }
+
+    pub fn adds(&self) -> bool {
+        matches!(self.kind, Kind::AddFiles | Kind::AddItems)
+    }
+
+    pub fn removes(&self) -> bool {
+        self.kind == Kind::Remove
+    }
+
+    /// Events arrive after their command has ended, but they are stamped before that.
+    pub fn may_cause(&self, event: &Event) -> bool {
+        self.ended.is_none_or(|ended| event.stamp <= ended)
+    }
+
+    /// Whether this is the first window with another list than before the command.
+    pub fn started(&self, window: &OrderWindow) -> bool {
+        let is_new = self.window.as_ref().is_some_and(|before| !before.has_same_list(window));
+        is_new && !self.has_list && self.kind != Kind::Other
+    }
+
+    /// `None`: the event cannot be reversed. `order` is as of the event, if the screen shows one.
+    pub fn reversal(&self, event: &EventKind, order: Option<&OrderWindow>) -> Option<Reversal> {
+        let room = self.room.as_ref().filter(|_| self.kind != Kind::Other)?;
+        let before = room.at(self.began);
+        let current = before.entry.map(|entry| entry.id);
+        let command = match *event {
+            _ if self.has_list => return Some(Reversal::Nothing),
+            EventKind::Enqueued { ref entry, .. } if self.adds() => {
+                return Some(self.removal(entry, order));
+            }
+            EventKind::Removed { entry } => return self.restoration(entry),
+            EventKind::Moved { entry, .. } => return self.move_back(entry),
+            EventKind::Cleared => {
+                let undo = Change::new(Call::UndoClear, "");
+                return self.window.is_some().then_some(Reversal::Change(undo));
+            }
+            EventKind::Skipped { .. } | EventKind::Jumped { .. } | EventKind::WentBack { .. }
+                if self.kind == Kind::Back =>
+            {
+                return self.replay();
+            }
+            EventKind::Jumped { entry } if self.is_jump_in_list(entry, order) => {
+                return self.replay();
+            }
+            EventKind::Jumped { entry } => Command::Back { entry: Some(entry) },
+            EventKind::Skipped { .. } => {
+                Command::Back { entry: room.queue_at(self.began).get(1).map(|next| next.id) }
+            }
+            EventKind::Played if !self.adds() => Command::Pause { entry: current },
+            EventKind::Paused { .. } => Command::Play { entry: current },
+            EventKind::Sought { entry, .. } if self.kind == Kind::Seek => {
+                Command::Seek { entry, position: before.position }
+            }
+            EventKind::RepeatChanged { .. } => Command::Repeat { repeat: room.repeat() },
+            EventKind::Enqueued { .. }
+            | EventKind::Noted { .. }
+            | EventKind::Played
+            | EventKind::Sought { .. } => return Some(Reversal::Nothing),
+            _ => return None,
+        };
+        Some(Reversal::Command(command))
+    }
+
+    fn removal(&self, entry: &Entry, order: Option<&OrderWindow>) -> Reversal {
+        let group = |row, name: String| Reversal::Change(Change::new(Call::RemoveGroup(row), name));
+        match order.map(|order| order.row_of(entry.id)) {
+            Some(Some(row)) if row.group != 0 => {
+                group(row.row.clone(), text::clean(&row.group_title))
+            }
+            // Its row has not been read, so it may be the first of an album.
+            Some(None) if self.kind == Kind::AddItems => {
+                group(entry.id.to_string(), text::entry_song(entry))
+            }
+            _ => Reversal::Command(Command::Remove { entry: entry.id }),
+        }
+    }
+
+    fn restoration(&self, entry: EntryId) -> Option<Reversal> {
+        let window = self.window.as_ref()?;
+        let row = window.row_of(entry).filter(|row| window.can_restore(row))?;
+        Some(Reversal::Change(Change::new(Call::Restore(row.row.clone()), song_name(row))))
+    }
+
+    fn move_back(&self, entry: EntryId) -> Option<Reversal> {
+        let window = self.window.as_ref()?;
+        let (at, row) = window.rows.iter().find(|(_, row)| row.entry == entry.0)?;
+        let next = window.rows.get(&(at + 1));
+        let is_known = next.is_some() || at + 1 == window.len();
+        is_known.then(|| Reversal::Change(Change::new(ahead_of(row, next), song_name(row))))
+    }
+
+    /// Plays the song that was current.
+    fn replay(&self) -> Option<Reversal> {
+        let row = self.window.as_ref()?.head.current.as_ref()?;
+        Some(Reversal::Change(Change::new(Call::Play(row.row.clone()), song_name(row))))
+    }
+
+    /// After such a jump, *Previous* follows the list's order.
+    fn is_jump_in_list(&self, entry: EntryId, order: Option<&OrderWindow>) -> bool {
+        let from = self.window.as_ref().and_then(|window| window.head.current.as_ref());
+        let to = order.and_then(|order| order.row_of(entry));
+        from.is_some_and(|row| row.section == LIST) && to.is_none_or(|row| row.section == LIST)
+    }
+}

@@ -1,0 +1,195 @@
+//! The undo key. It reverses all of the user's last edit, or says why it cannot, and never reaches an older one.
+//!
+//! An edit is reversed by commands, by changes of the order, or by command lines, which are kept with the part of the model that
+//! sends them. Every edit therefore begins by forgetting all three.
+
+use jam_proto::event::{Event, EventKind};
+
+use super::typed::{Reversal, Typed};
+use super::{Effect, Model};
+use crate::cli::{AnyVerb, PersonVerb, Verb};
+use crate::join::order::OrderWindow;
+use crate::join::tui::edits::{Edit, STILL_PENDING};
+use crate::join::tui::messages::Tone;
+use crate::join::tui::order::changes::{Call, Change};
+
+const ELSEWHERE: &str = "the room was last changed in your name from outside this screen";
+const NO_REVERSE: &str = "that command has no undo";
+const IN_PART: &str = "only a part of that command could be reversed";
+
+/// What is known of the user's last edit, besides what reverses it.
+#[derive(Default)]
+pub(super) struct LastEdit {
+    /// Why it cannot be undone.
+    pub obstacle: Option<String>,
+    /// Set if it is a command of `jam`.
+    pub typed: Option<Typed>,
+    /// How many commands are running.
+    pub jobs: usize,
+}
+
+impl Model {
+    pub fn can_undo(&self) -> bool {
+        self.last_edit.obstacle.is_none()
+            && (self.edits.can_undo()
+                || !self.changes.undo.is_empty()
+                || !self.library.undo.is_empty())
+    }
+
+    /// Whether the undo key restores a cleared queue.
+    pub fn undoes_clear(&self) -> bool {
+        self.order.window.as_ref().is_some_and(|window| window.head.can_undo_clear)
+            && self.changes.undo.iter().any(|undo| undo.call == Call::UndoClear)
+    }
+
+    pub(super) fn undo(&mut self) {
+        if let Err(why) = self.try_undo() {
+            self.tell(Tone::Refused, why);
+        }
+    }
+
+    /// Shows edits at once and has them sent, or says why not.
+    pub(super) fn submit(&mut self, edits: Vec<Edit>) {
+        self.submit_undone_by(edits, None);
+    }
+
+    /// `undo` reverses edits that have no undo of their own.
+    pub(super) fn submit_undone_by(&mut self, edits: Vec<Edit>, undo: Option<Change>) {
+        if edits.is_empty() {
+            return;
+        }
+        let lasting = edits.iter().find(|edit| !edit.is_reversible() && undo.is_none());
+        let obstacle = lasting.map(|edit| format!("{} has no undo", self.doing(&edit.command)));
+        if let Err(why) = self.edits.submit(edits, self.at()) {
+            return self.tell(Tone::Refused, why);
+        }
+        self.forget_other_undo();
+        self.last_edit.obstacle = obstacle;
+        self.changes.undo.extend(undo);
+    }
+
+    pub(super) fn send_changes(&mut self, changes: Vec<Change>) {
+        self.forget_undo();
+        self.last_edit.obstacle = changes.iter().find_map(Change::obstacle);
+        self.changes.pending.extend(changes);
+    }
+
+    /// Runs a command of `jam` beside the screen.
+    pub(super) fn start_job(&mut self, verb: Box<AnyVerb>) {
+        let is_invite = matches!(*verb, AnyVerb::Core(Verb::Person(PersonVerb::Invite(_))));
+        if verb.changes_something() && !is_invite {
+            let window = self.order.window.clone();
+            let typed = Typed::new(&verb, self.look.room.clone(), window, self.at());
+            let is_adding = self.last_edit.typed.as_ref().is_some_and(Typed::adds);
+            let overlaps = typed.adds() && is_adding && self.last_edit.jobs > 0;
+            self.forget_undo();
+            self.last_edit.typed = Some(typed);
+            if overlaps {
+                self.last_edit.obstacle =
+                    Some("it ran at the same time as another command".to_owned());
+            }
+        }
+        self.last_edit.jobs += 1;
+        self.effects.push(Effect::Run(verb));
+    }
+
+    /// Takes an event in the user's name that may not come from a key.
+    pub(super) fn follow_own_event(&mut self, event: &Event) {
+        let is_of_key = !self.changes.pending.is_empty()
+            || self.edits.is_sending()
+            || event.revision <= self.edits.answered();
+        // Joining a room causes these too.
+        let is_no_edit =
+            matches!(event.kind, EventKind::MemberChanged { .. } | EventKind::AuthorChanged { .. });
+        if is_of_key || is_no_edit {
+            return;
+        }
+        let reversal = match self.last_edit.typed.as_ref().filter(|it| it.may_cause(event)) {
+            Some(typed) => typed.reversal(&event.kind, self.order.shown()),
+            None if event.kind == EventKind::Cleared && self.order.window.is_some() => {
+                self.forget_undo();
+                Some(Reversal::Change(Change::new(Call::UndoClear, "")))
+            }
+            // It is not known where that edit began. Or it is none: another DJ has brought back a song of this user's.
+            None => {
+                self.forget_undo();
+                self.last_edit.obstacle = Some(ELSEWHERE.to_owned());
+                return;
+            }
+        };
+        match reversal {
+            Some(Reversal::Command(command)) => self.edits.push_undo(Edit::new(command)),
+            Some(Reversal::Change(change)) => self.changes.undo.push(change),
+            Some(Reversal::Nothing) => {}
+            None => self.last_edit.obstacle = Some(NO_REVERSE.to_owned()),
+        }
+    }
+
+    /// The removal of a row without an entry has no event that names it.
+    pub(super) fn follow_unnamed_change(&mut self, event: &Event) {
+        if self.last_edit.typed.as_ref().is_some_and(|it| it.removes() && it.may_cause(event)) {
+            self.last_edit.obstacle = Some(IN_PART.to_owned());
+        }
+    }
+
+    /// The start of a list has no event of its own, and outweighs those that come with it.
+    pub(super) fn follow_started_list(&mut self, window: &OrderWindow) {
+        let is_own = window.list().is_some_and(|list| list.by == self.user.name());
+        let Some(mut typed) = self.last_edit.typed.take_if(|it| is_own && it.started(window))
+        else {
+            return;
+        };
+        typed.has_list = true;
+        self.forget_undo();
+        self.last_edit.typed = Some(typed);
+        if window.head.can_restore_lists {
+            self.changes.undo.push(Change::new(Call::UndoList, ""));
+        }
+    }
+
+    fn try_undo(&mut self) -> Result<(), String> {
+        let is_typed = self.last_edit.typed.is_some();
+        let is_running = match self.library.undo.is_empty() {
+            true => is_typed && self.last_edit.jobs > 0 && !self.undoes_clear(),
+            false => self.library.is_editing,
+        };
+        if is_running || !self.changes.pending.is_empty() || self.edits.unsettled().count() > 0 {
+            return Err(STILL_PENDING.to_owned());
+        }
+        if let Some(why) = self.obstacle() {
+            return Err(format!("can't undo that: {why}"));
+        }
+        let lines = std::mem::take(&mut self.library.undo);
+        let changes: Vec<Change> = self.changes.undo.iter().rev().cloned().collect();
+        if self.edits.can_undo() || lines.is_empty() && changes.is_empty() {
+            self.edits.undo(self.at())?;
+        }
+        lines.iter().for_each(|line| self.run_edit(line));
+        self.forget_undo();
+        self.changes.pending.extend(changes);
+        Ok(())
+    }
+
+    fn obstacle(&self) -> Option<&str> {
+        let withdraws = self.changes.undo.iter().any(|undo| undo.call == Call::WithdrawVote);
+        match self.last_edit.obstacle.as_deref() {
+            None if self.last_edit.typed.is_some() && !self.can_undo() => Some(NO_REVERSE),
+            None if withdraws && !self.has_voted() => Some("the song that you voted on is over"),
+            obstacle => obstacle,
+        }
+    }
+
+    fn forget_undo(&mut self) {
+        self.edits.forget_undo();
+        self.forget_other_undo();
+    }
+
+    /// [`Edits`](crate::join::tui::edits::Edits) replaces its own undo, and keeps it for a key that is held down.
+    fn forget_other_undo(&mut self) {
+        self.changes.undo.clear();
+        self.changes.pending.iter_mut().for_each(|change| change.undo.clear());
+        self.library.undo.clear();
+        self.last_edit.obstacle = None;
+        self.last_edit.typed = None;
+    }
+}

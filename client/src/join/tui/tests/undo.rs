@@ -1,0 +1,152 @@
+//! The undo key reverses the last edit, whatever made it, or says why it cannot.
+
+use std::sync::Arc;
+
+use jam_proto::command::Command;
+use jam_proto::ids::EntryId;
+use jam_proto::wire::v1::OrderPage;
+
+use super::super::jobs::{Ended, Purpose};
+use super::super::model::Effect;
+use super::super::order::changes::Call;
+use super::order::{accept, read_with, scene as ordered};
+use super::{Scene, song};
+use crate::join::order::OrderWindow;
+
+/// Ann has moved B behind C.
+fn after_a_move() -> Scene {
+    let mut scene = Scene::new(&["A", "B", "C"]);
+    scene.press("2jJ");
+    scene.settle();
+    scene
+}
+
+/// Ends the commands that run, and counts them.
+fn end_jobs(scene: &mut Scene, line: &str) -> usize {
+    let effects = scene.model.take_effects();
+    let count = effects.iter().filter(|effect| matches!(effect, Effect::Run(_))).count();
+    for _ in 0..count {
+        let lines = vec![line.to_owned()];
+        scene.model.end_job(Ended { purpose: Purpose::Other, lines, result: Ok(()) });
+    }
+    scene.pass(10);
+    count
+}
+
+fn at_level_16(page: &mut OrderPage) {
+    page.can_restore_requests = true;
+    page.can_restore_lists = true;
+}
+
+fn add(title: &str) -> Command {
+    Command::Enqueue { track: song(title).track, next: false, title: String::new() }
+}
+
+#[test]
+fn a_like_is_undone_only_if_it_was_new_and_never_the_move_before_it() {
+    for (answer, jobs) in [("liked B", 1), ("already liked B", 0)] {
+        let mut scene = after_a_move();
+        scene.press("l");
+        end_jobs(&mut scene, answer);
+        scene.press("u");
+        assert_eq!(end_jobs(&mut scene, "unliked B"), jobs, "{answer}");
+        scene.press("u");
+        assert_eq!(scene.settle(), 0, "{answer}");
+        assert_eq!(scene.queue(), "ACB");
+    }
+}
+
+#[test]
+fn a_command_without_an_undo_says_so_and_one_that_only_reads_is_no_edit() {
+    let mut scene = after_a_move();
+    scene.press(":rename Late\r");
+    scene.press("u");
+    assert!(scene.toast().contains("still pending"));
+    end_jobs(&mut scene, "the room is now Late");
+    scene.press("u");
+    assert_eq!(scene.toast(), "can't undo that: that command has no undo");
+    assert_eq!(scene.settle(), 0);
+
+    let mut scene = after_a_move();
+    scene.press(":status\r");
+    end_jobs(&mut scene, "paused");
+    scene.press("u");
+    scene.settle();
+    assert_eq!(scene.queue(), "ABC");
+}
+
+#[test]
+fn all_songs_of_an_add_are_taken_back_and_none_from_another_terminal() {
+    for (is_followed, queue) in [(false, "AB"), (true, "ABABA")] {
+        let mut scene = Scene::new(&["A", "B"]);
+        scene.press(":add a.mp3 b.mp3\r");
+        scene.commit("ann", &add("A"));
+        scene.commit("ann", &add("B"));
+        end_jobs(&mut scene, "added");
+        if is_followed {
+            scene.pass(1_000);
+            scene.commit("ann", &add("A"));
+        }
+        scene.press("u");
+        assert_eq!(scene.toast().contains("outside this screen"), is_followed);
+        scene.settle();
+        assert_eq!(scene.queue(), queue);
+    }
+}
+
+#[test]
+fn going_back_and_a_typed_skip_are_undone() {
+    let mut scene = Scene::new(&["A", "B"]);
+    scene.press(":skip\r");
+    scene.commit("ann", &Command::Skip { entry: EntryId(1) });
+    end_jobs(&mut scene, "skipped A");
+    scene.press("u");
+    scene.settle();
+    assert_eq!(scene.queue(), "AB");
+
+    for (keys, queue) in [("n", "B"), ("b", "AB"), ("u", "B")] {
+        scene.pass(1_000);
+        scene.press(keys);
+        scene.settle();
+        assert_eq!(scene.queue(), queue, "{keys}");
+    }
+}
+
+#[test]
+fn an_album_and_a_song_that_left_its_list_are_restored() {
+    for (keys, row) in [("jjX", "r2"), ("jjjK", "l3"), ("jjjjt", "l4")] {
+        let mut scene = ordered();
+        read_with(&mut scene, at_level_16);
+        scene.press(keys);
+        assert_eq!(accept(&mut scene).len(), 1, "{keys}");
+        scene.press("u");
+        assert_eq!(accept(&mut scene), [Call::Restore(row.into())], "{keys}");
+    }
+}
+
+#[test]
+fn a_list_that_a_command_has_started_is_taken_back() {
+    let mut scene = ordered();
+    scene.press(":play album-3\r");
+    end_jobs(&mut scene, "playing from Tides");
+    read_with(&mut scene, |page| {
+        at_level_16(page);
+        let list = page.list.as_mut().expect("the scene has a list");
+        list.title = "Tides".into();
+        list.by = "ann".into();
+    });
+    scene.press("u");
+    assert_eq!(accept(&mut scene), [Call::UndoList]);
+}
+
+#[test]
+fn somebody_elses_clear_is_not_undone() {
+    let mut scene = Scene::new(&["A", "B"]);
+    scene.commit("bob", &Command::Clear);
+    let revision = scene.room.revision().0;
+    let page = OrderPage { revision, can_undo_clear: true, ..OrderPage::default() };
+    scene.model.see_order(Some(&Arc::new(OrderWindow::new(page))));
+    scene.press("u");
+    assert!(scene.toast().starts_with("there is no edit of yours"));
+    assert_eq!(accept(&mut scene), []);
+}
