@@ -15,6 +15,8 @@ import { visit } from './visit.js';
 const ROWS = { near: 20, max: 500 };
 /** The pause between fetches grows with the room, since each change reaches everybody at once. */
 const PAUSE_MS = { least: 200, perMember: 40 };
+/** The removed requests that a room remembers. */
+const RESTORED_MAX = 200;
 const PAGES_KEPT = 20;
 const RETRY_MS = 3_000;
 
@@ -137,6 +139,7 @@ function ofEntries(entries, offset, total, firstMs) {
     radio: '',
     can_undo_clear: false,
     can_restore_requests: false,
+    can_restore_lists: false,
     isWhole: false,
   };
 }
@@ -159,6 +162,14 @@ export async function editOrder(action, row = '', before = '') {
   const reply = await rpcWhenPrepared('Order/Edit', asked, action === 'play');
   invalidate();
   return reply;
+}
+
+/** The waiting rows that were requested together with a row. Empty unless the nodes could restore them all. @param {string} id */
+export async function restorableGroup(id) {
+  const { rows, requests, can_restore_requests: restores } = await showOrder(0, ROWS.max);
+  const group = restores && requests <= rows.length && rows.find(({ row }) => row === id)?.group;
+  const members = rows.filter((row) => !!group && row.group === group).map(({ row }) => row);
+  return members.length <= RESTORED_MAX ? members : [];
 }
 
 /** Such as "in about 12 min". Empty if the song is passed over for now. @param {Waiting} row */

@@ -55,9 +55,12 @@ export async function remove(row, follower) {
 export async function move(row, before, follower) {
   const to = before.at - Number(before.at > row.at);
   if (to === row.at) return;
+  const restoresLists = (await showOrder()).can_restore_lists;
   await edit('move', row.row, before.row);
   const undo =
-    row.section !== 'pick' && before.section === row.section && inThisRoom(() => edit('move', row.row, follower?.row));
+    before.section === row.section
+      ? row.section !== 'pick' && inThisRoom(() => edit('move', row.row, follower?.row))
+      : row.section === 'list' && restoresLists && inThisRoom(() => editOrder('restore', row.row));
   toast(`${titleOf(row)} is number ${(to + 1).toLocaleString('en')} now`, undo);
 }
 
@@ -72,7 +75,13 @@ export const endList = () => editOrder('end_list').then(() => toast('Ended the l
 
 export const withdrawVote = () => editOrder('withdraw_vote');
 
-export const undoClear = () => editOrder('undo_clear').then(() => toast('Restored the queue'));
+export async function undoClear() {
+  await editOrder('undo_clear').catch((failure) => {
+    // The usual text for this code is about *Previous*.
+    throw failure.code === 'no_history' ? { code: 'invalid', message: failure.message } : failure;
+  });
+  toast('Restored the queue');
+}
 
 export async function clear() {
   const [room, order] = [connectedRoom(), await showOrder()];

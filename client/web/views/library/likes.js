@@ -2,6 +2,7 @@
 
 import { batched, events, rpc } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
+import { noteEdit } from '../../state/undo.js';
 import { iconButton } from '../../ui/dom.js';
 import { attempt } from '../../ui/overlays.js';
 
@@ -15,6 +16,7 @@ export const isLiked = async ({ id }) => (await lookUp(id)).ids.includes(id);
 
 /** @param {string[]} ids @param {boolean} likes */
 export async function setLikes(ids, likes) {
+  noteEdit();
   await rpc('Playlists/Like', { ids, undo: !likes });
   for (const heart of document.querySelectorAll('.like'))
     if (ids.includes(heart.getAttribute('value') ?? '')) heart.ariaPressed = `${likes}`;

@@ -1,0 +1,16 @@
+// The key for *Undo*. A message's button names the edit that it reverses, but the key must reach only the last one.
+
+import { toast } from '../ui/overlays.js';
+
+/** The button that was shown when a later edit began. @type {HTMLElement | null} */
+let outdated = null;
+
+export function noteEdit() {
+  outdated = document.getElementById('undo');
+}
+
+export function undoLastEdit() {
+  const button = document.getElementById('undo');
+  if (button && button !== outdated) button.click();
+  else toast(button ? 'Your last edit has no Undo' : 'There is nothing to undo now');
+}
