@@ -40,6 +40,8 @@ const REFUSED_RETRY_AFTER: Duration = Duration::from_secs(24 * 3600);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A rendition that is not clearly smaller than the original is of no use: parts of a hundred.
 const WORTH_PERCENT: u64 = 85;
+/// A rendition up to this is made of any song. The web app decodes no original, and would otherwise get PCM.
+const ALWAYS_KBPS: u32 = jam_media::LADDER_KBPS[0];
 
 /// Renders songs.
 pub struct Rendering {
@@ -266,14 +268,15 @@ impl Rendering {
     }
 }
 
-/// The bitrates up to `kbps_max` that a track lacks, and that are clearly smaller than it. The lowest is always wanted.
+/// The bitrates up to `kbps_max` that a track lacks, and that are worth making. The lowest is always wanted.
 fn missing(track: &Track, ladder: &[u32], kbps_max: u32) -> Vec<u32> {
     let bits = u128::from(track.bytes) * 8 * u128::from(track.sample_rate);
     let original = bits / u128::from(track.frames.max(1));
     let (made, kbps_max) = (renditions(track), kbps_max.max(ladder.first().copied().unwrap_or(0)));
     let is_missing = |kbps: &u32| {
+        let is_smaller = u128::from(*kbps) * 1000 * 100 <= original * u128::from(WORTH_PERCENT);
         *kbps <= kbps_max
-            && u128::from(*kbps) * 1000 * 100 <= original * u128::from(WORTH_PERCENT)
+            && (is_smaller || *kbps <= ALWAYS_KBPS)
             && !made.contains(&Quality::from_wire(*kbps))
     };
     fitting(ladder.iter().copied().filter(is_missing).collect(), track.derived.len())
@@ -315,6 +318,7 @@ mod tests {
         assert_eq!(missing(&flac, &ladder, 96), [24, 96]);
         assert_eq!(missing(&flac, &[160, 320], 96), [160]);
         assert_eq!(missing(&of_kbps(128), &ladder, u32::MAX), [24, 96]);
+        assert_eq!(missing(&of_kbps(16), &ladder, u32::MAX), [24], "else a page gets PCM");
         flac.derived.push(Derived { name: "opus-24".to_owned(), ..Derived::default() });
         assert_eq!(missing(&flac, &ladder, 160), [96, 160]);
         assert!(missing(&flac, &ladder, 24).is_empty());
