@@ -14,14 +14,9 @@ fn p_plays_and_pauses() {
 }
 
 #[test]
-fn n_goes_to_the_next_match_during_a_search() {
+fn n_skips_also_while_a_search_filters_the_list() {
     let mut scene = Scene::new(&["x1", "y", "x2"]);
-    for (keys, title) in [("2/x\rn", "x2"), ("N", "x1")] {
-        scene.press(keys);
-        assert_eq!(scene.model.queue.selected().map(|entry| &*entry.title), Some(title));
-    }
-    assert_eq!(scene.settle(), 0);
-    scene.press("\x1bn");
+    scene.press("2/x\rn");
     assert_eq!((scene.settle(), &*scene.queue()), (1, "yx2"));
 }
 
