@@ -5,6 +5,7 @@ mod import;
 mod likes;
 mod moving;
 mod names;
+mod reimport;
 mod service;
 mod show;
 

@@ -305,7 +305,7 @@ pub(crate) struct PlayListArgs {
 pub(crate) struct ImportArgs {
     /// The list
     pub file: PathBuf,
-    /// The name of the new playlist [default: the one in the file, or the file's own]
+    /// The name of the playlist; another name makes another one [default: the one in the file, or the file's own]
     #[arg(long)]
     pub name: Option<String>,
     /// Like the songs instead of creating a playlist

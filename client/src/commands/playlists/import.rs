@@ -9,7 +9,7 @@ use jam_files::{location, table};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::playlists::{ENTRIES_MAX, LIKES, NAME_BYTES_MAX};
-use jam_proto::wire::v1::{CreatePlaylistRequest, IdentifyRequest, ListedSong};
+use jam_proto::wire::v1::{IdentifyRequest, ListedSong};
 use jam_world::system;
 use prost::Message;
 use serde_json::json;
@@ -40,8 +40,7 @@ impl Service<'_> {
         self.depend_on(&content);
         let known =
             self.find_songs(&all.songs, args.file.parent().unwrap_or(Path::new(""))).await?;
-        // A library is imported again for the few playlists that have changed.
-        let is_library = itunes::detect(&content);
+        let mut import = self.begin_import(&args.file).await?;
         let mut has_imported = false;
         for (title, songs) in all.lists {
             let mut ids = Vec::new();
@@ -59,12 +58,7 @@ impl Service<'_> {
                 self.find(&Which { playlist: LIKES.to_owned() }).await?
             } else {
                 let name = args.name.clone().unwrap_or_else(|| name_for(&title, &args.file));
-                let asked = CreatePlaylistRequest { name, ids, ..Default::default() };
-                if is_library {
-                    self.create_unless_present(asked).await?
-                } else {
-                    self.create(asked).await?
-                }
+                self.import_list(&mut import, name, ids).await?
             };
             let mut object = playlist_json(&list);
             (object["found"], object["not_found"]) = (found.into(), lacking.into());

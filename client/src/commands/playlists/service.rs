@@ -43,6 +43,13 @@ impl<'a> Service<'a> {
         self.request.push_str(&blake3::hash(input.as_bytes()).to_hex()[..12]);
     }
 
+    /// Numbers the following changes by their `subject` alone. A second run may then leave out earlier ones that were made.
+    pub fn begin_step(&mut self, command: &str, subject: &str) {
+        self.request =
+            blake3::hash(format!("{command} {subject}").as_bytes()).to_hex()[..32].to_owned();
+        self.changes = 0;
+    }
+
     /// The `request` and the `user` of the next change.
     pub fn sender(&mut self) -> (String, String) {
         self.changes += 1;
@@ -72,28 +79,6 @@ impl<'a> Service<'a> {
         asked: wire::CreatePlaylistRequest,
     ) -> Result<Playlist, Failure> {
         Ok(self.create_counted(asked).await?.0)
-    }
-
-    /// Returns the caller's playlist that has this name and these songs, if there is one.
-    pub async fn create_unless_present(
-        &mut self,
-        asked: wire::CreatePlaylistRequest,
-    ) -> Result<Playlist, Failure> {
-        let all = Page { limit: None, offset: 0 };
-        for list in self.playlists(false, "", all).await? {
-            let row = row_of(&list);
-            if list.role != "owner" || row.title != asked.name {
-                continue;
-            }
-            let (list, entries) = self.entries(&row.id, all).await?;
-            if entries.iter().filter_map(|it| it.song.as_ref()).map(|it| &it.id).eq(&asked.ids) {
-                // After an unknown outcome, later changes need the request ids of the first run.
-                self.changes += asked.ids.len().div_ceil(IDS_MAX).max(1) as u32;
-                self.output.remark("you have this playlist already, with the same songs");
-                return Ok(list);
-            }
-        }
-        self.create(asked).await
     }
 
     /// Also returns how many songs of a room were left out.

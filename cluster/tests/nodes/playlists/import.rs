@@ -55,7 +55,7 @@ async fn rows_are_matched_by_isrc_and_then_by_artist_title_and_length() {
     for file in [table.replace('|', ",").into_bytes(), excel, unicode] {
         assert_eq!(import(&ann, "list.csv", file), rows.map(|row| row.1));
     }
-    assert_eq!(ann.each("title", "playlist list"), ["list"; 3]);
+    assert_eq!(ann.each("title", "playlist list"), ["list"]);
     assert_eq!(ann.last("playlist import list.csv --likes")["songs"], 5);
 }
 
@@ -88,6 +88,20 @@ async fn paths_from_other_machines_are_matched_unless_they_are_ambiguous() {
         import(&ann, "long.m3u", format!("{MOTH}\n{INTRO}\n").repeat(600)),
         [MOTH, INTRO].repeat(600)
     );
+}
+
+#[tokio::test]
+async fn a_second_import_updates_the_playlist_and_keeps_the_edits_of_its_owner() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    for songs in [[INTRO, MOTH], [HARBOUR, INTRO]] {
+        assert_eq!(import(&ann, "mix.m3u", songs.join("\n")), songs);
+    }
+    ann.all("playlist remove mix harbour");
+    ann.all("playlist rename mix road");
+    assert_eq!(import(&ann, "mix.m3u", [DEJA_VU, HARBOUR, INTRO].join("\n")), [INTRO, DEJA_VU]);
+    ann.all("playlist import mix.m3u --name copy");
+    assert_eq!(ann.each("title", "playlist list"), ["copy", "road"]);
 }
 
 #[tokio::test]

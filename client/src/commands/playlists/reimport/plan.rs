@@ -1,0 +1,193 @@
+//! Which playlist a list was imported into before, and what importing it again changes.
+//!
+//! A playlist that nobody has edited becomes what its file is now. Any other only gains, at its end, the songs that no import
+//! has brought before. So what the user added, removed or moved stays that way.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use jam_proto::wire::v1::{Playlist, PlaylistEntry};
+
+use super::record::Record;
+
+/// A playlist of the user that has, or once had, the name of the list.
+pub(super) struct Candidate {
+    pub list: Playlist,
+    pub entries: Vec<PlaylistEntry>,
+    /// `None`: it was made by hand, on another machine, or by an earlier release.
+    pub record: Option<Record>,
+}
+
+pub(super) struct Plan {
+    /// Entry numbers.
+    pub remove: Vec<u32>,
+    /// Song ids.
+    pub add: Vec<String>,
+    /// The songs for the new record.
+    pub imported: Vec<String>,
+    is_mirror: bool,
+}
+
+impl Candidate {
+    /// `None` if it is another playlist of the same name. Of several, the highest is the one.
+    pub fn likeness(&self, new: &Record) -> Option<(bool, usize)> {
+        let songs = self.record.as_ref().map_or_else(|| self.songs(), |it| it.songs.clone());
+        let old: BTreeSet<&String> = songs.iter().collect();
+        let listed: BTreeSet<&String> = new.songs.iter().collect();
+        let shared = old.intersection(&listed).count();
+        let has_grown = shared > 0 && shared == old.len();
+        let is_similar = has_grown || 2 * shared > old.len().max(listed.len());
+        let is_same_file = self.record.as_ref().is_some_and(|it| it.file == new.file);
+        // Some programs export every list under one file name, and the user then renames the playlists.
+        let has_name = self.list.row.as_ref().is_some_and(|row| row.title == new.name);
+        (is_similar || is_same_file && has_name).then_some((is_same_file, shared))
+    }
+
+    fn songs(&self) -> Vec<String> {
+        self.entries.iter().map(|entry| song_of(entry).to_owned()).collect()
+    }
+}
+
+impl Plan {
+    pub fn new(earlier: &Candidate, new: &Record) -> Self {
+        let present = earlier.songs();
+        let record = earlier.record.as_ref();
+        let is_unedited = record.is_some_and(|it| it.file == new.file && it.songs == present);
+        let dropped: Vec<_> =
+            surplus(&present, &new.songs).map(|at| &earlier.entries[at]).collect();
+        let beyond = |songs: &[String], known: &[String]| -> Vec<String> {
+            surplus(songs, known).map(|at| songs[at].clone()).collect()
+        };
+        if is_unedited && dropped.iter().all(|entry| is_available(entry)) {
+            return Self {
+                remove: dropped.iter().map(|entry| entry.entry).collect(),
+                add: beyond(&new.songs, &present),
+                imported: new.songs.clone(),
+                is_mirror: true,
+            };
+        }
+        let mut imported = record.map(|it| it.songs.clone()).unwrap_or_default();
+        let fresh = beyond(&new.songs, &imported);
+        let add = beyond(&fresh, &beyond(&present, &imported));
+        imported.extend(fresh);
+        Self { remove: Vec::new(), add, imported, is_mirror: false }
+    }
+
+    /// The entries in the order of the file, if they are to have that and do not.
+    pub fn order(&self, entries: &[PlaylistEntry]) -> Option<Vec<u32>> {
+        if !self.is_mirror {
+            return None;
+        }
+        let mut by_song = BTreeMap::<&str, VecDeque<u32>>::new();
+        for entry in entries {
+            by_song.entry(song_of(entry)).or_default().push_back(entry.entry);
+        }
+        let songs = self.imported.iter();
+        let order: Vec<u32> =
+            songs.filter_map(|id| by_song.get_mut(id.as_str())?.pop_front()).collect();
+        (!entries.iter().map(|entry| &entry.entry).eq(&order)).then_some(order)
+    }
+}
+
+fn song_of(entry: &PlaylistEntry) -> &str {
+    entry.song.as_ref().map_or("", |song| &song.id)
+}
+
+/// An import may not find an unavailable song, although the file still lists it.
+fn is_available(entry: &PlaylistEntry) -> bool {
+    let state = entry.song.as_ref().map(|song| song.state.as_str());
+    !matches!(state, None | Some("missing" | "offline" | "restricted"))
+}
+
+/// The indexes of the songs that `known` lacks, or has less often.
+fn surplus(songs: &[String], known: &[String]) -> impl Iterator<Item = usize> + use<> {
+    let mut counts = BTreeMap::<&str, usize>::new();
+    for id in known {
+        *counts.entry(id).or_default() += 1;
+    }
+    let mut indexes = Vec::new();
+    for (index, id) in songs.iter().enumerate() {
+        match counts.get_mut(id.as_str()) {
+            Some(count) if *count > 0 => *count -= 1,
+            _ => indexes.push(index),
+        }
+    }
+    indexes.into_iter()
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::wire::v1::Row;
+
+    use super::*;
+
+    /// Each letter is a song.
+    fn record(file: &str, songs: &str) -> Record {
+        let songs = songs.chars().map(String::from).collect();
+        Record { file: file.to_owned(), name: "mix".to_owned(), songs }
+    }
+
+    /// The song `?` has lost its file.
+    fn entries(songs: &str) -> Vec<PlaylistEntry> {
+        let entry = |(entry, id): (u32, char)| {
+            let state = if id == '?' { "missing" } else { "" }.to_owned();
+            let song = Some(Row { id: id.to_string(), state, ..Row::default() });
+            PlaylistEntry { entry, song, ..PlaylistEntry::default() }
+        };
+        (1..).zip(songs.chars()).map(entry).collect()
+    }
+
+    fn candidate(title: &str, record: Option<Record>, songs: &str) -> Candidate {
+        let row = Some(Row { title: title.to_owned(), ..Row::default() });
+        Candidate { list: Playlist { row, ..Playlist::default() }, entries: entries(songs), record }
+    }
+
+    /// The playlist after an import of `listed`, and the new record.
+    fn import(earlier: Option<Record>, present: &str, listed: &str) -> (String, Record) {
+        let earlier = candidate("mix", earlier, present);
+        let plan = Plan::new(&earlier, &record("mix.m3u", listed));
+        let kept = earlier.entries.iter().filter(|entry| !plan.remove.contains(&entry.entry));
+        let mut songs = kept.map(song_of).collect::<String>() + plan.add.concat().as_str();
+        if let Some(order) = plan.order(&entries(&songs)) {
+            songs = order
+                .iter()
+                .map(|entry| char::from(songs.as_bytes()[*entry as usize - 1]))
+                .collect();
+        }
+        (songs, record("mix.m3u", &plan.imported.concat()))
+    }
+
+    #[test]
+    fn an_import_follows_its_file_and_undoes_no_edit() {
+        for (before, present, listed, expected) in [
+            (Some("abca"), "abca", "abca", "abca"),
+            (Some("abca"), "abca", "dcab", "dcab"),
+            (Some("ab?"), "ab?", "bac", "ab?c"),
+            (Some("abc"), "cxa", "abc", "cxa"),
+            (Some("abc"), "cxa", "dbx", "cxad"),
+            (Some("aba"), "ab", "abaa", "aba"),
+            (None, "bxa", "abc", "bxac"),
+        ] {
+            let (songs, noted) = import(before.map(|it| record("mix.m3u", it)), present, listed);
+            assert_eq!(songs, expected);
+            assert_eq!(import(Some(noted), &songs, listed).0, expected, "once more");
+        }
+        assert_eq!(import(Some(record("other/mix.m3u", "abc")), "abc", "abd").0, "abcd");
+    }
+
+    #[test]
+    fn a_playlist_is_known_by_its_file_or_by_most_of_its_songs() {
+        for (title, file, songs, is_same) in [
+            ("mix", Some("mix.m3u"), "xyz", true),
+            ("renamed", Some("mix.m3u"), "abcx", true),
+            ("renamed", Some("mix.m3u"), "xyz", false),
+            ("mix", Some("other/mix.m3u"), "abc", true),
+            ("mix", Some("other/mix.m3u"), "axy", false),
+            ("mix", None, "a", true),
+            ("mix", None, "", false),
+        ] {
+            let earlier = candidate(title, file.map(|file| record(file, songs)), songs);
+            let likeness = earlier.likeness(&record("mix.m3u", "abcd"));
+            assert_eq!(likeness.is_some(), is_same, "{title} {file:?} {songs}");
+        }
+    }
+}
