@@ -6,7 +6,7 @@ use crate::songs::quality::QualityLimit;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum OfflineVerb {
-    /// Keep a playlist, an album or your likes on this device
+    /// Keep a playlist, an album, a podcast or your likes on this device
     #[command(
         after_help = "Examples:\n  jam download likes\n  jam download road trip --quality normal --max-size 2GB\n  jam download          resume, and fetch what has changed\n\n`jam listen --offline` plays the downloads, and `jam downloads` lists and removes them."
     )]

@@ -25,7 +25,7 @@ const BAR: &str = "{prefix} {spinner} [{bar:16}] {decimal_bytes}/{decimal_total_
 const NAME_COLUMNS: usize = 36;
 const TICK: Duration = Duration::from_millis(200);
 const PAGE_BYTES_MAX: usize = 32 << 20;
-/// Search results among which a playlist or an album of the exact name is preferred.
+/// Search results among which a playlist, an album or a podcast of the exact name is preferred.
 const CANDIDATES: u32 = 50;
 
 struct Update<'a> {
@@ -95,15 +95,22 @@ async fn resolve(catalog: &mut Catalog, words: &[String]) -> Result<Vec<String>,
         return Ok(ids);
     }
     let words = words.join(" ");
-    let is_exact = |row: &Row| {
-        matches!(row.r#type.as_str(), "playlist" | "album")
+    let is_exact = |row: &&Row| {
+        matches!(row.r#type.as_str(), "playlist" | "album" | "podcast")
             && row.title.to_lowercase() == words.to_lowercase()
     };
-    let exact = catalog.search(&words, "", 0, CANDIDATES).await?.rows.into_iter().find(is_exact);
-    match exact {
-        Some(row) => Ok(vec![row.id]),
+    let found = catalog.search_widely(&words, ("", &["podcast"]), 0, CANDIDATES).await?.rows;
+    // The words of a podcast's title also find each of its episodes.
+    let is_best_show = |row: &&Row| {
+        let is_episode_named = found[0].title.to_lowercase() == words.to_lowercase();
+        row.r#type == "podcast"
+            && (row.id == found[0].id || row.id == found[0].album_id && !is_episode_named)
+    };
+    let best_show = found.iter().filter(|row| !row.close).find(is_best_show);
+    match found.iter().find(is_exact).or(best_show) {
+        Some(row) => Ok(vec![row.id.clone()]),
         None => match catalog.best_match(&words, "").await?.id {
-            // An episode or a liked upload also has a song's id.
+            // A liked upload also has a song's id.
             id if id.starts_with("track-") => Ok(vec![catalog.resolve(&id, "").await?.id]),
             id => Ok(vec![id]),
         },
