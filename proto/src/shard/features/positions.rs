@@ -21,6 +21,9 @@ use crate::wire::log::v1 as log;
 const COMMENT_BYTES_MAX: usize = 500;
 /// An episode is finished when no more than this is left of it, and no more than a twentieth.
 const CREDITS_MS: u32 = 15_000;
+/// So long before an entry starts by itself, its seek is scheduled, and listeners fetch the audio there. Commands cannot take
+/// effect before a scheduled event, so this also is the longest that they wait for it.
+const RESUME_LEAD: Flicks = Flicks::from_millis(1_500);
 
 #[derive(Clone, Copy)]
 pub(in crate::shard) enum Change<'a> {
@@ -79,9 +82,14 @@ impl Shard {
         own.max_by_key(|position| position.changed)
     }
 
-    /// For each entry that was to start at a position and is no longer waiting at `now`, the change that settles it.
+    /// For each entry that was to start at a position and is about to start or no longer waiting at `now`, the change that
+    /// settles it.
     pub fn due_resumes(&self, now: SharedTime) -> Vec<log::ResumeEntry> {
-        let due = self.library.positions().waiting().filter(|it| !self.is_ahead(it, now));
+        let due = self
+            .library
+            .positions()
+            .waiting()
+            .filter(|it| !self.is_ahead(it, now) || self.imminent_start(it, now).is_some());
         due.map(|it| log::ResumeEntry {
             person_id: it.person_id.clone(),
             person: it.person.clone(),
@@ -221,7 +229,11 @@ impl Shard {
     ) -> Result<Answer, Rejection> {
         let person =
             Author::from_wire(&resume.person_id, &resume.person).map_err(Malformed::from)?;
-        let resumed = self.resume(&person, ItemId(resume.item), times);
+        let id = ItemId(resume.item);
+        let saved = self.library.positions.get(&person, id);
+        let start = saved.and_then(|saved| self.imminent_start(saved, times.audible));
+        let times = Times { audible: start.unwrap_or(times.audible), ..times };
+        let resumed = self.resume(&person, id, times);
         applied.events.extend(resumed.map(|(code, event)| (code, vec![event])));
         Ok(Answer::default())
     }
@@ -244,6 +256,21 @@ impl Shard {
         let kind = room.judge(self.level, &seek, &by, None, times.effective_in(room)).ok()??;
         let event = self.append(&code, kind, &by, times);
         Some((code, event))
+    }
+
+    /// When the entry that is to start at a position follows the current song, if that is within [`RESUME_LEAD`].
+    fn imminent_start(
+        &self,
+        position: &log::StoredPosition,
+        now: SharedTime,
+    ) -> Option<SharedTime> {
+        if self.level < FeatureLevel::CONTROLS {
+            return None;
+        }
+        let room = self.room(&RoomCode::parse(&position.room).ok()?)?;
+        let start = room.at(now.max(room.last_effective())).until?;
+        let is_next = || room.at(start).entry.is_some_and(|entry| entry.id.0 == position.entry);
+        (start <= now + RESUME_LEAD && is_next()).then_some(start)
     }
 
     /// Whether the entry that is to start at a position is still waiting.

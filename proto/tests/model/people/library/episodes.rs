@@ -1,7 +1,7 @@
 //! Positions: who may set them, and where an entry starts.
 
 use jam_proto::author::Author;
-use jam_proto::time::Flicks;
+use jam_proto::time::{Flicks, SharedTime};
 
 use super::*;
 
@@ -46,4 +46,28 @@ fn a_guest_has_a_position_only_in_what_their_room_plays() {
         catalog.0.shard.position_in(&guest, catalog.item(1)).map(|it| it.position_ms),
         Some(7)
     );
+}
+
+#[test]
+fn an_entry_that_follows_a_song_plays_nothing_of_its_beginning() {
+    let mut catalog = with_book();
+    catalog.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::CONTROLS.0 }));
+    catalog.does(BOB, heard(90_000));
+    catalog.0.now_secs = 100;
+    catalog.does(BOB, Kind::QueueItem(log::QueueItem { now: true, ..song(2) }));
+    catalog.does(BOB, Kind::QueueItem(song(1)));
+    catalog.0.send(BOB, BOB, Command::Play { entry: None });
+    let at = |catalog: &Catalog, time| catalog.0.shard.room(&room()).expect("the room").at(time);
+    let end = at(&catalog, SharedTime::from_millis(101_000)).until.expect("it plays");
+    assert!(catalog.0.shard.due_resumes(end - Flicks::from_secs(5)).is_empty());
+
+    let before = end - Flicks::from_secs(1);
+    catalog.0.now_secs = before.as_millis() / 1000;
+    for resume in catalog.0.shard.due_resumes(before) {
+        catalog.does(NODE, Kind::ResumeEntry(resume));
+    }
+    assert_eq!(at(&catalog, end - Flicks(1)).entry.map(|it| it.track), Some(track(2)));
+    assert_eq!(at(&catalog, end).entry.map(|it| it.track), Some(track(1)));
+    assert_eq!(at(&catalog, end).position, Flicks::from_secs(90));
+    assert!(catalog.0.shard.due_resumes(end).is_empty());
 }
