@@ -17,7 +17,7 @@ impl Parts {
         changes: &Changes,
         routes: &mut Routes,
         tasks: &mut JoinSet<()>,
-    ) {
+    ) -> Arc<BridgesService> {
         let bridges = Arc::new(BridgesService::new(
             changes.group.clone(),
             changes.forwarder.clone(),
@@ -25,6 +25,7 @@ impl Parts {
         ));
         tasks.spawn(bridges.clone().expire_silent());
         routes.add_bridges(&bridges, REQUEST_BYTES_MAX);
-        routes.grpc.add_service(BridgeRelayServer::from_arc(bridges));
+        routes.grpc.add_service(BridgeRelayServer::from_arc(bridges.clone()));
+        bridges
     }
 }

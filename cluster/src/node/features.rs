@@ -47,9 +47,9 @@ impl Parts {
         let catalog = open_catalog(&changes, routes, tasks);
         let playlists = self.open_playlists(joined, &changes, routes);
         let sources = self.open_sources(&changes, &joined.blobs, routes, tasks);
-        self.open_bridges(&changes, routes, tasks);
+        let bridges = self.open_bridges(&changes, routes, tasks);
         self.open_podcasts(&changes, &joined.blobs, routes, tasks);
-        let plays = self.open_listening(&changes, &joined.blobs, routes, tasks);
+        let plays = self.open_listening(&changes, &joined.blobs, bridges, routes, tasks);
         let (app_passwords, relay) = self.open_apps(&changes, &sources, routes, tasks);
         let members = Arc::new(Members::new(catalog.lists.clone()));
         let queueing = Queueing { changes, sources, members, waits: Arc::default() };

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
 use jam_features::library::changes::Changes;
+use jam_features::listening::bridges::BridgesService;
 use jam_features::listening::heartbeats::{DropDeadSpeakers, Liveness};
 use jam_features::listening::offline::OfflineService;
 use jam_features::listening::plays::PlaysService;
@@ -21,18 +22,21 @@ impl Parts {
         &self,
         changes: &Changes,
         blobs: &Arc<Blobs>,
+        bridges: Arc<BridgesService>,
         routes: &mut Routes,
         tasks: &mut JoinSet<()>,
     ) -> Arc<PlaysService> {
         let liveness = Arc::<Liveness>::default();
         let leader = self.leader(&changes.group);
         tasks.spawn(liveness.clone().relay_to_leader(changes.forwarder.clone()));
-        tasks.spawn(leader.clone().repeat(DropDeadSpeakers::new(liveness.clone())));
+        tasks
+            .spawn(leader.clone().repeat(DropDeadSpeakers::new(liveness.clone(), bridges.clone())));
         tasks.spawn(leader.repeat(FoldOldPlays::new(changes.clone())));
         let plays = Arc::new(PlaysService::new(changes.clone(), blobs.clone()));
         let speakers = Arc::new(SpeakersService {
             changes: changes.clone(),
             liveness: liveness.clone(),
+            bridges,
             revision: self.applied.speakers(),
             stopping: self.stopping.clone(),
         });

@@ -126,6 +126,9 @@ fn needed_for_social(change: &log::SocialChange) -> FeatureLevel {
 
 fn needed_for_speakers(change: &log::SpeakersChange) -> FeatureLevel {
     use log::speakers_change::Kind;
+    if change.is_bridged {
+        return FeatureLevel::CONTROLS;
+    }
     match change.kind {
         None
         | Some(

@@ -73,7 +73,12 @@ impl Shard {
                 Kind::Drop(drop) => remove_dead(&mut account, &drop.speaker),
                 Kind::Rewind(_) | Kind::SetCap(_) | Kind::OpenRoom(_) => {}
             }
-            shard.follow_in_personal_room(person, &mut account, kind, times, applied);
+            if change.is_bridged {
+                // Once the bridge falls silent too, the idle pause stops the music.
+                account.bookmark = None;
+            } else {
+                shard.follow_in_personal_room(person, &mut account, kind, times, applied);
+            }
             shard.speakers.put(person, account);
             Ok(Answer::default())
         })

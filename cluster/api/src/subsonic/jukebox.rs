@@ -300,7 +300,7 @@ impl Jukebox<'_> {
                 (Some(self.call.caller()?), Some(speakers_change::Kind::Adjust(adjust)));
             self.call
                 .changes()
-                .commit(Op::Speakers(Box::new(SpeakersChange { caller, kind })))
+                .commit(Op::Speakers(Box::new(SpeakersChange { caller, kind, is_bridged: false })))
                 .await?;
         }
         Ok(())

@@ -20,6 +20,8 @@ use jam_proto::wire::peer::v1::{HeartbeatsReply, HeartbeatsRequest, SpeakerHeart
 use tokio::time::{Instant, timeout};
 use tonic::{Request, Response, Status};
 
+use super::bridges::BridgesService;
+
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Rounds of the leader without a heartbeat after which a speaker is dead. A leader that stalls counts none, and blames nobody.
 const SILENT_ROUNDS_MAX: u32 = 5;
@@ -94,14 +96,15 @@ impl Heartbeats for Liveness {
 /// Removes dead speakers, and returns abandoned personal rooms to their bookmarks.
 pub struct DropDeadSpeakers {
     liveness: Arc<Liveness>,
+    bridges: Arc<BridgesService>,
     /// For each speaker: the rounds without a heartbeat, and the shared time in ms before them.
     silent: BTreeMap<Key, (u32, i64)>,
     term: Option<u64>,
 }
 
 impl DropDeadSpeakers {
-    pub fn new(liveness: Arc<Liveness>) -> Self {
-        Self { liveness, silent: BTreeMap::new(), term: None }
+    pub fn new(liveness: Arc<Liveness>, bridges: Arc<BridgesService>) -> Self {
+        Self { liveness, bridges, silent: BTreeMap::new(), term: None }
     }
 }
 
@@ -132,18 +135,19 @@ impl Job for DropDeadSpeakers {
                 if rounds < SILENT_ROUNDS_MAX {
                     self.silent.insert(key, (rounds + 1, seen_ms));
                 } else {
-                    due.push(Kind::Drop(DropSpeaker {
-                        person: person.to_wire(),
-                        speaker: key.1,
-                        seen_ms,
-                    }));
+                    let dead = DropSpeaker { person: person.to_wire(), speaker: key.1, seen_ms };
+                    due.push((person, Kind::Drop(dead)));
                 }
             }
             if account.bookmark.is_some_and(|it| it.seen_ms <= now_ms - BOOKMARK_AFTER_MS) {
-                due.push(Kind::Rewind(person.to_wire()));
+                due.push((person, Kind::Rewind(person.to_wire())));
             }
         }
-        let propose = |kind| leader.group.propose(operation(None, kind), INTERVAL);
+        let bridges = &*self.bridges;
+        let propose = move |(person, kind): (PersonId, Kind)| async move {
+            let is_bridged = bridges.plays_personal_room(person).await;
+            leader.group.propose(operation(None, kind, is_bridged), INTERVAL).await
+        };
         if let Some(error) =
             join_all(due.into_iter().map(propose)).await.into_iter().find_map(Result::err)
         {
@@ -152,8 +156,8 @@ impl Job for DropDeadSpeakers {
     }
 }
 
-pub(super) fn operation(caller: Option<Caller>, kind: Kind) -> Op {
-    Op::Speakers(Box::new(SpeakersChange { caller, kind: Some(kind) }))
+pub(super) fn operation(caller: Option<Caller>, kind: Kind, is_bridged: bool) -> Op {
+    Op::Speakers(Box::new(SpeakersChange { caller, kind: Some(kind), is_bridged }))
 }
 
 fn take(keys: &Mutex<BTreeSet<Key>>) -> BTreeSet<Key> {

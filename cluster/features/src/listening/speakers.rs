@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
 
+use super::bridges::BridgesService;
 use super::heartbeats::{Liveness, operation};
 use crate::library::changes::Changes;
 
@@ -26,6 +27,7 @@ type Reply<T> = Result<Response<T>, Status>;
 pub struct SpeakersService {
     pub changes: Changes,
     pub liveness: Arc<Liveness>,
+    pub bridges: Arc<BridgesService>,
     /// The revision of all speakers, as this node has applied it.
     pub revision: watch::Receiver<u64>,
     pub stopping: watch::Receiver<bool>,
@@ -43,9 +45,18 @@ impl SpeakersService {
         let caller = self.changes.caller(&who, "", id)?;
         // A hand-off has no time for a trial, which takes another round trip.
         let is_urgent = matches!(&kind, Kind::Take(take) if self.is_listed(person, &take.speaker));
+        let may_silence = match &kind {
+            Kind::Detach(_) => true,
+            Kind::Adjust(adjust) => adjust.stop,
+            // It may move to another room.
+            Kind::Attach(attach) => self.is_listed(person, &attach.speaker),
+            _ => false,
+        };
+        let is_bridged = may_silence && self.bridges.plays_personal_room(person).await;
+        let op = operation(Some(caller), kind, is_bridged);
         match is_urgent {
-            true => self.changes.propose(operation(Some(caller), kind)).await?,
-            false => self.changes.commit(operation(Some(caller), kind)).await?,
+            true => self.changes.propose(op).await?,
+            false => self.changes.commit(op).await?,
         };
         Ok(Response::new(self.changes.group.read(|state| state.speaker_list(person))))
     }
@@ -128,7 +139,7 @@ impl Speakers for SpeakersService {
     async fn set_cap(&self, request: Request<wire::SpeakerCap>) -> Reply<wire::SpeakerCap> {
         let caller = self.changes.caller(&Requester::of(request.extensions()), "", "")?;
         let asked = request.into_inner();
-        self.changes.commit(operation(Some(caller), Kind::SetCap(asked.cap))).await?;
+        self.changes.commit(operation(Some(caller), Kind::SetCap(asked.cap), false)).await?;
         Ok(Response::new(asked))
     }
 }

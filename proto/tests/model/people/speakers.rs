@@ -2,11 +2,12 @@
 
 use jam_proto::command::{Command, Rejection};
 use jam_proto::ids::{EntryId, PersonId, RoomCode};
+use jam_proto::level::FeatureLevel;
 use jam_proto::speakers::SPEAKERS_MAX;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::speakers_change::Kind;
-use jam_proto::wire::log::v1::{DropSpeaker, SpeakersChange};
+use jam_proto::wire::log::v1::{DropSpeaker, RaiseLevel, SpeakersChange};
 use jam_proto::wire::v1::{AttachSpeakerRequest, TakeSoundRequest};
 
 use super::plays::caller;
@@ -64,6 +65,7 @@ impl Cluster {
         self.apply_checked(Op::Speakers(Box::new(SpeakersChange {
             caller: caller(device),
             kind: Some(kind),
+            is_bridged: false,
         })))
     }
 
@@ -135,4 +137,17 @@ fn it_plays_through_an_outage_and_rewinds_after_a_death() {
     assert_eq!(cluster.position_after(697, dropped(1, 690_000)), (true, 1, 597.0));
     assert_eq!(cluster.position_after(750, Kind::Rewind(id(BOB))), (false, 1, 590.0));
     assert_eq!(cluster.shard.speakers().accounts().count(), 0);
+}
+
+#[test]
+fn a_bridged_personal_room_plays_on_without_a_speaker() {
+    for kind in [Kind::Detach(speaker(1)), dropped(1, 143_000)] {
+        let mut cluster = Cluster::at_home();
+        cluster.apply(Op::RaiseLevel(RaiseLevel { level: FeatureLevel::CONTROLS.0 }));
+        cluster.now_secs = 150;
+        let change = SpeakersChange { caller: caller(BOB), kind: Some(kind), is_bridged: true };
+        cluster.apply_checked(Op::Speakers(Box::new(change))).expect("it is applied");
+        assert_eq!(cluster.shard.speakers().accounts().count(), 0);
+        assert_eq!(cluster.position_after(210, Kind::Rewind(id(BOB))), (true, 1, 110.0));
+    }
 }
