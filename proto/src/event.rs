@@ -255,6 +255,11 @@ pub enum EventKind {
         /// The current entry.
         entry: EntryId,
     },
+    /// The song of an entry has other tags. It sounds as before.
+    Retagged {
+        /// The entry with its new tags.
+        entry: Entry,
+    },
 }
 
 impl EventKind {
@@ -262,6 +267,7 @@ impl EventKind {
     pub fn watcher_level(&self) -> FeatureLevel {
         match self {
             Self::OrderChanged | Self::VoteWithdrawn { .. } => FeatureLevel::LISTS,
+            Self::Retagged { .. } => FeatureLevel::CONTROLS,
             _ => FeatureLevel::FIRST,
         }
     }

@@ -20,6 +20,7 @@ mod parts;
 mod queries;
 mod queue;
 mod queue_view;
+mod retag;
 mod rights;
 mod rounds;
 mod rules;
@@ -209,6 +210,10 @@ impl Room {
             }
             EventKind::AuthorChanged { was, now } => {
                 self.change_author(was, now);
+                None
+            }
+            EventKind::Retagged { entry } => {
+                self.retag(entry);
                 None
             }
             EventKind::Enqueued { entry, before } => {

@@ -52,6 +52,7 @@ impl Awaited {
             | EventKind::Removed { .. }
             | EventKind::Moved { .. }
             | EventKind::Noted { .. }
+            | EventKind::Retagged { .. }
             | EventKind::Cleared
             | EventKind::OrderChanged
             | EventKind::Shuffled { .. } => Self::Queue,

@@ -169,6 +169,11 @@ impl EventKind {
             Kind::Closed(wire::RoomClosed {}) => Self::Closed,
             Kind::OrderChanged(wire::OrderChanged {}) => Self::OrderChanged,
             Kind::VoteWithdrawn(vote) => Self::VoteWithdrawn { entry: named(vote.entry)? },
+            Kind::Retagged(retagged) => Self::Retagged {
+                entry: Entry::from_wire(
+                    retagged.entry.as_ref().ok_or(Malformed::Missing("the entry"))?,
+                )?,
+            },
         })
     }
 
@@ -217,6 +222,9 @@ impl EventKind {
             Self::Configured(setting) => Kind::Configured(setting.to_wire()),
             Self::MemberChanged { ref person, change } => {
                 Kind::MemberChanged(change.to_wire(person))
+            }
+            Self::Retagged { ref entry } => {
+                Kind::Retagged(wire::Retagged { entry: Some(entry.to_wire()) })
             }
             Self::Closed => Kind::Closed(wire::RoomClosed {}),
             Self::OrderChanged => Kind::OrderChanged(wire::OrderChanged {}),

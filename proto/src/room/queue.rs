@@ -112,6 +112,14 @@ impl Queue {
         *self = Self::default();
     }
 
+    /// Changes an entry in its place, if it is in the queue.
+    pub fn change(&mut self, id: EntryId, change: impl FnOnce(&mut Entry)) {
+        if let Some((index, mut slot)) = self.labels.get(&id).and_then(|it| self.tree.find(*it)) {
+            change(&mut slot.entry);
+            self.tree.replace(index, slot);
+        }
+    }
+
     pub fn change_authors(&mut self, change: impl Fn(&mut Author)) {
         let mut slots = self.tree.iter().map(|mut slot| {
             change(&mut slot.entry.added_by);

@@ -3,6 +3,7 @@
 mod access;
 mod albums;
 mod copies;
+mod retags;
 mod sources;
 mod uploads;
 
@@ -66,9 +67,15 @@ impl Change<'_> {
         proposal.answer_once(shard, |shard, sender, applied| match self {
             Self::SetSource(set) => shard.set_source(set),
             Self::Folder(change) => shard.change_folder(change, sender, times, applied),
-            Self::IndexFiles(batch) => shard.index_files(batch),
+            Self::IndexFiles(batch) => {
+                let items = batch.files.iter().map(|file| ItemId(file.item));
+                shard.with_retags(items, times, applied, |shard| shard.index_files(batch))
+            }
             Self::Configure(configure) => shard.configure_library(configure, sender),
-            Self::RegroupItems(batch) => shard.regroup_items(batch),
+            Self::RegroupItems(batch) => {
+                let items = batch.items.iter().map(|new| ItemId(new.item));
+                shard.with_retags(items, times, applied, |shard| shard.regroup_items(batch))
+            }
             Self::SetCopy(copy) => shard.set_copy(copy, times),
             Self::EvictCopies(evict) => Ok(shard.evict_copies(evict, times, applied)),
             Self::KeepUpload(keep) => shard.keep_upload(keep, sender),

@@ -62,6 +62,7 @@ pub fn event(event: &Event) -> String {
         EventKind::MemberChanged { person, change } => {
             format!("changed {person}: {}", change.as_str())
         }
+        EventKind::Retagged { entry } => format!("retagged entry {}", entry.id),
         EventKind::OrderChanged => "changed the order".into(),
         EventKind::VoteWithdrawn { entry } => format!("withdrew the vote against entry {entry}"),
         EventKind::Closed => "closed the room".into(),

@@ -86,6 +86,7 @@ impl Counting {
             | EventKind::Renamed { .. }
             | EventKind::AuthorChanged { .. }
             | EventKind::Noted { .. }
+            | EventKind::Retagged { .. }
             | EventKind::OrderChanged
             | EventKind::VoteWithdrawn { .. }
             | EventKind::MemberChanged { .. } => {}

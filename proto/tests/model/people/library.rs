@@ -191,6 +191,18 @@ fn a_retag_keeps_the_copy_and_the_album_id_and_other_sound_drops_the_copy() {
 }
 
 #[test]
+fn queued_songs_follow_a_retag_unless_their_sound_has_changed() {
+    let mut catalog = Catalog::with_copies();
+    catalog.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::CONTROLS.0 }));
+    for item in [1, 2, 3, 2, 4] {
+        catalog.does(BOB, Kind::QueueItem(song(item)));
+    }
+    let named = |title: &str, sound| log::ItemDetails { title: title.into(), ..details(sound) };
+    catalog.scan(files([(1, named("a", 1)), (2, named("b", 2)), (4, named("d", 40))]));
+    assert_eq!(catalog.queue(), "ab3b4");
+}
+
+#[test]
 fn both_ids_work_after_a_merge() {
     let mut catalog = Catalog::new();
     let merges = vec![log::MergeItems { keep: 1, drop: 2 }];
