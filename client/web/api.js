@@ -3,7 +3,8 @@
 
 /** @typedef {{id: string | null, name: string, kind?: string}} Person Only a login has a `kind`. */
 /** @typedef {{by: Person, what: string, at_ns: number}} Action */
-/** @typedef {{revision: number, entry: number}} Applied Only `enqueue` has an `entry`. */
+/** @typedef {{role: string, uses: number, expires_unix: number}} ClosedLink The link that a ban has ended. 0: not known. */
+/** @typedef {{revision: number, entry: number, closed_link?: ClosedLink}} Applied Only `enqueue` has an `entry`. */
 
 /**
  * @typedef {object} Song What a player needs of an entry.

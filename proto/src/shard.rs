@@ -4,6 +4,7 @@
 //! overrides both: each entry gets a *stamp* above the previous one, and a room's `effective_at` never decreases.
 
 mod answers;
+mod bans;
 mod commands;
 mod derived;
 mod dispatch;

@@ -147,7 +147,13 @@ test('the wall fits, controls nothing, shows votes, and gets a new link by one t
 
   await ann.choose('Manage Kim', 'Ban');
   await ann.tap('#confirm');
+  await ann.says('dialog', 'Kim is banned');
+  assert.notEqual(await ann.takeLink(), first);
+  const differs = (old) => ![undefined, old].includes(document.querySelector('#wall .qr')?.dataset.link);
+  await wall.waitFor('a new QR code', differs, first);
+  server.jam('invites', 'withdraw', await shown());
   await wall.says('#wall-invite', 'has ended');
+  await ann.run(async () => (await import('/web/app/views/room/invite.js')).checkWall());
   await ann.tap('#replace-wall-link');
   assert.notEqual(await shown(), first);
   await kim.load(first);

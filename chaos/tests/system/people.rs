@@ -216,8 +216,12 @@ fn a_guest_who_registers_keeps_their_room_until_a_ban_that_ends_their_link() -> 
     assert_eq!(site.text("laptop", &["login", "sam"], "person")?, id);
     site.jam("laptop", &["clear", &room])?;
 
-    assert_eq!(site.jam("olga", &["ban", &room, "sam"])?["link_closed"], true);
+    let banned = site.jam("olga", &["ban", &room, "sam"])?;
+    assert_eq!(banned["link_closed"], true);
     assert_eq!(site.refusal("other", &join)?, "invite_void");
+    let new_link = banned["link"].as_str().expect("a new link");
+    site.jam("kim", &["join", new_link, "--headless", "--output=none", "--for=1s"])?;
+    site.jam("kim", &["clear", &room])?;
     assert_eq!(site.jam("olga", &["ban", &room, "sam"])?["link_closed"], false);
     Ok(())
 }

@@ -3,6 +3,7 @@
 mod account;
 mod admit;
 pub(super) mod app_passwords;
+pub(super) mod ban;
 pub(super) mod calls;
 pub(super) mod code_login;
 mod export;

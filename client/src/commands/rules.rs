@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 use super::View;
 use super::edit::Editor;
 use super::library::{open_sources, room, settings};
+use super::people::ban;
 use crate::cli::target::Target;
 use crate::cli::{Options, RuleVerb};
 use crate::error::Failure;
@@ -50,7 +51,7 @@ pub(super) async fn run(options: &Options, verb: RuleVerb, output: Output) -> Re
                 Failure::Usage(format!("'{role}' is not a role; use listener, guest, dj or owner"))
             };
             let role = Role::parse(role).ok_or_else(wrong)?;
-            return editor(room).await?.change_member(person, MemberChange::Role(role)).await;
+            return change_member(options, room, person, MemberChange::Role(role), output).await;
         }
         RuleVerb::Note { words } => {
             let (room, entry, text) = room_and_two(&words);
@@ -63,7 +64,24 @@ pub(super) async fn run(options: &Options, verb: RuleVerb, output: Output) -> Re
             return editor(room).await?.note(entry, text.trim()).await;
         }
     };
-    editor(args.room.word()).await?.change_member(&args.person, change).await
+    change_member(options, args.room.word(), &args.person, change, output).await
+}
+
+async fn change_member(
+    options: &Options,
+    room: Option<&str>,
+    person: &str,
+    change: MemberChange,
+    output: Output,
+) -> Result<(), Failure> {
+    let changed = Editor::open(options, room, output).await?.change_member(person, change).await?;
+    if change == MemberChange::Ban {
+        Box::pin(ban::report(options, &changed.room, &changed.reply, changed.json, &changed.done))
+            .await;
+    } else {
+        output.show(|| changed.json, || changed.done);
+    }
+    Ok(())
 }
 
 fn room_and_two(words: &[String]) -> (Option<&str>, &str, &str) {

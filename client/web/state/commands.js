@@ -23,17 +23,23 @@ export function connectedRoom() {
  * @template {Command} Given
  * @param {import('../calls.js').OneOf<Given, Command>} request
  */
-export async function command(request) {
+export const command = async (request) => (await submit(request)) !== null;
+
+/**
+ * Resolves with the answer, or with null after it has shown why there is none.
+ * @template {Command} Given
+ * @param {import('../calls.js').OneOf<Given, Command>} request
+ */
+export async function submit(request) {
   let dismiss = () => {};
   const slow = setTimeout(() => {
     dismiss = toast('Waiting for the server…');
   }, SLOW_MS);
   try {
-    await connectedRoom().send(request);
-    return true;
+    return await connectedRoom().send(request);
   } catch (failure) {
     toast(explainCommand(failure));
-    return false;
+    return null;
   } finally {
     clearTimeout(slow);
     dismiss();

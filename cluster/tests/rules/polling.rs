@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::calls::TIMEOUT;
-use crate::site::Site;
+use crate::site::{Site, credentials};
 
 /// The body of a response, or the code of its error.
 async fn post(site: &Site, path: &str, headers: &str, body: &Value) -> Result<Value, String> {
@@ -178,6 +178,44 @@ async fn a_guest_has_the_rights_of_a_guest_until_a_ban_ends_the_socket() {
     assert_eq!(socket.until("bye").await["error"]["code"], "not_member");
     assert_eq!(socket.exchange(&[]).await, Err("unavailable".to_owned()));
     assert_eq!(Socket::open(&site, "/web/time", &token).await.err().as_deref(), Some("not_member"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_ban_names_its_link_also_in_a_retry_and_the_wall_gets_a_new_one() {
+    let site = Site::start(1, &[]).await;
+    let wall = async |token: &str, create: bool| {
+        let bearer = format!("Authorization: Bearer {token}\r\n");
+        let asked = json!({"room": site.room.as_str(), "key": "07".repeat(32), "create": create});
+        post(&site, "/web/wall", &bearer, &asked).await.expect("an answer")["secret"].clone()
+    };
+    let purpose = Purpose::Room(site.room.clone(), Role::Guest);
+    let enter = async |name: &str, secret: &Value| {
+        let secret = hex::decode(secret.as_str().expect("a secret")).expect("hex");
+        site.admit(&purpose, credentials(name, secret)).await
+    };
+    let screen = site.invite("Wall", Purpose::Room(site.room.clone(), Role::Listener)).await;
+    let first = wall(&site.operator, true).await;
+    let sam = enter("Sam", &first).await.expect("a login");
+    let mut socket = Socket::open(&site, "/web/room", &sam).await.expect("a socket");
+    let you = socket.until("you").await;
+
+    let mut owner = Socket::open(&site, "/web/room", &site.operator).await.expect("a socket");
+    let session = owner.open_session().await;
+    let ban = json!({"kind": "member", "id": you["person"]["id"], "change": "ban"});
+    let mut links = Vec::new();
+    for number in [1, 1, 2] {
+        let sent = json!({"type": "command", "session": session, "number": number, "command": ban});
+        links.push(owner.ask(sent, "answer").await["closed_link"].clone());
+    }
+    assert_eq!(links[0]["role"], "guest");
+    assert!(links[0]["uses"].as_u64() > Some(0));
+    assert_eq!(links[1], links[0], "a retry gets the same answer");
+    assert_eq!(links[2], Value::Null, "a second ban closes nothing");
+
+    let second = wall(&screen, false).await;
+    assert!(enter("Sammy", &first).await.is_err());
+    enter("Kim", &second).await.expect("the new link works");
+    assert_eq!(wall(&screen, false).await, second);
 }
 
 #[tokio::test(start_paused = true)]

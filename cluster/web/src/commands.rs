@@ -116,7 +116,17 @@ pub struct Answer {
     #[serde(skip_serializing_if = "Option::is_none")]
     entry: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    closed_link: Option<ClosedLink>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<Failure>,
+}
+
+/// As [`wire::ClosedLink`].
+#[derive(Serialize)]
+struct ClosedLink {
+    role: String,
+    uses: u32,
+    expires_unix: i64,
 }
 
 impl Ask {
@@ -150,7 +160,12 @@ impl Ask {
             return Err(HttpError { code: ErrorCode::from(code.as_str()), message, wait_ms: None });
         }
         let entry = (reply.entry > 0).then_some(reply.entry);
-        Ok(Answer { revision: Some(reply.revision), entry, error: None })
+        let closed_link = reply.closed_link.map(|it| ClosedLink {
+            role: it.role,
+            uses: it.uses,
+            expires_unix: it.expires_unix,
+        });
+        Ok(Answer { revision: Some(reply.revision), entry, closed_link, error: None })
     }
 }
 

@@ -3,6 +3,9 @@
 //! The cluster stores only hashes of invites, so it cannot hand a new link to a wall. Instead, the wall and its owner share a
 //! random key, and each link's secret is a keyed hash of the minute in which it was made. The wall finds the open one. A guest
 //! who knows one link cannot compute the next, and the key gives no right to make one.
+//!
+//! A link that a ban has ended is replaced as soon as a wall asks. The new one has the same maker, uses and end, so the key
+//! still grants no more than that maker did.
 
 use std::sync::Arc;
 
@@ -14,11 +17,13 @@ use jam_api::calls::json::{call, parse, respond};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_people::Requester;
-use jam_proto::ids::RoomCode;
+use jam_proto::ids::{InviteId, RoomCode};
 use jam_proto::people::secrets::InviteSecret;
-use jam_proto::people::{Purpose, Role};
+use jam_proto::people::{Actor, Purpose, Role};
 use jam_proto::settings::Cap;
 use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::NewInvite;
+use jam_proto::wire::log::v1::people_change::Kind;
 use jam_proto::wire::v1::InviteRequest;
 use jam_proto::wire::v1::accounts_server::Accounts;
 use serde::Deserialize;
@@ -65,18 +70,26 @@ pub async fn link(
                 Some((InviteSecret::from_wire(&secret).ok()?.id(), secret))
             })
         };
+        let is_for_room =
+            |id: InviteId| state.people().invite(id).is_some_and(|invite| invite.purpose == wanted);
         let open = links(now - LIFETIME_MINUTES).rfind(|(id, _)| {
-            state.people().invite(*id).is_some_and(|invite| invite.purpose == wanted)
-                && directory.is_invite_open(*id)
-                && admits_guests(&state, *id)
+            is_for_room(*id) && directory.is_invite_open(*id) && admits_guests(&state, *id)
         });
         let unused = links(now).find(|(id, _)| state.people().invite(*id).is_none());
-        [open, unused].map(|link| link.map(|(_, secret)| secret))
+        let latest = links(now - LIFETIME_MINUTES).rfind(|(id, _)| is_for_room(*id));
+        [open, unused, latest]
     });
-    let [mut open, unused] =
+    let [mut open, unused, latest] =
         search.await.map_err(|error| ApiError::Unavailable(error.to_string()))?;
+    if open.is_none()
+        && let (Some((ended, _)), Some((next, _))) = (&latest, &unused)
+        && replace_after_ban(&web, *ended, *next).await?
+    {
+        open.clone_from(&unused);
+    }
+    let mut open = open.map(|(_, secret)| secret);
     if create && open.is_none() {
-        let secret =
+        let (_, secret) =
             unused.ok_or(ApiError::RateLimited { what: "new wall links", wait_ms: 60_000 })?;
         open = Some(secret.clone());
         let (purpose, lifetime_secs) = (Some(purpose.to_wire()), 60 * LIFETIME_MINUTES as u32);
@@ -84,4 +97,27 @@ pub async fn link(
         web.accounts.invite(call(&extensions, request)).await?;
     }
     Ok(respond(&json!({"secret": open.map(hex::encode)})))
+}
+
+/// Makes the invite `next` if a ban has ended the other one, and its maker may still invite. Returns whether it did.
+async fn replace_after_ban(web: &Web, ended: InviteId, next: InviteId) -> Result<bool, ApiError> {
+    let directory = &web.accounts.directory;
+    let now_unix = directory.now_unix();
+    let replacement = directory.group.read(|state| {
+        let people = state.people();
+        let invite = people.invite(ended)?;
+        let maker = Actor::Device(*people.get(invite.by?)?.devices.keys().next()?);
+        let new = NewInvite {
+            id: next.to_wire(),
+            purpose: Some(invite.purpose.to_wire()),
+            lifetime_secs: u32::try_from(people.invite_expires_unix(ended)? - now_unix).ok()?,
+            uses: people.invite_uses_at_ban(ended),
+        };
+        (new.uses > 0 && new.lifetime_secs > 0).then_some((maker, new))
+    });
+    let Some((maker, new)) = replacement else { return Ok(false) };
+    match directory.change(maker, Kind::Invite(new)).await {
+        Err(ApiError::Denied(_)) => Ok(false),
+        made => made.map(|()| true),
+    }
 }

@@ -161,6 +161,7 @@ impl Reply {
     pub fn to_wire(&self) -> wire::SubmitReply {
         wire::SubmitReply {
             link_closed: false,
+            closed_link: None,
             revision: self.revision.0,
             effective_at: self.effective_at.0,
             entry: or_zero(self.entry),

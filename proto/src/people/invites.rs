@@ -23,6 +23,8 @@ pub(super) struct Terms {
     pub by_unverified: bool,
     /// The `--id` of the joined machine that made it; 0: none did.
     pub node: u64,
+    /// The uses that were left when a ban ended it; 0: no ban did.
+    pub uses_at_ban: u32,
 }
 
 impl Invite {
@@ -72,6 +74,20 @@ impl People {
     pub(crate) fn end_invite(&mut self, id: InviteId, now: SharedTime) {
         self.invites.end(id, now);
     }
+
+    /// Notes that a ban is about to end an invite, if that is open.
+    pub(crate) fn note_ban(&mut self, id: InviteId, now: SharedTime) {
+        if let Some(invite) = self.invite(id).filter(|invite| invite.is_open(now)) {
+            let terms = Terms { uses_at_ban: invite.uses_left, ..self.terms(id) };
+            self.set_terms(id, terms);
+        }
+    }
+
+    /// The uses that an invite had left when a ban ended it, or 0 if no ban did.
+    #[doc(hidden)]
+    pub fn invite_uses_at_ban(&self, id: InviteId) -> u32 {
+        self.terms(id).uses_at_ban
+    }
 }
 
 impl Applying<'_> {
@@ -109,8 +125,10 @@ impl Applying<'_> {
         self.state.invites.insert(id, invite);
         if self.level >= FeatureLevel::GUESTS {
             let by_unverified = self.actor == Actor::Anonymous;
-            self.state
-                .set_terms(id, Terms { expires_unix: self.expires_unix, by_unverified, node: 0 });
+            self.state.set_terms(
+                id,
+                Terms { expires_unix: self.expires_unix, by_unverified, ..Terms::default() },
+            );
         }
         Ok(())
     }

@@ -24,6 +24,7 @@ impl People {
             expires_unix: self.terms(*id).expires_unix,
             by_unverified: self.terms(*id).by_unverified,
             node: self.terms(*id).node,
+            uses_at_ban: self.terms(*id).uses_at_ban,
         });
         let keys = self.keys.iter().map(|(&node, key)| log::NodeKey { node, key: key.to_wire() });
         let dates = self
@@ -68,9 +69,9 @@ impl People {
                 by: PersonId::optional(&invite.by)?,
             };
             let id = InviteId::from_wire(&invite.id)?;
-            let log::Invite { expires_unix, by_unverified, node, .. } = *invite;
+            let log::Invite { expires_unix, by_unverified, node, uses_at_ban, .. } = *invite;
             people.invites.insert(id, read);
-            people.set_terms(id, Terms { expires_unix, by_unverified, node });
+            people.set_terms(id, Terms { expires_unix, by_unverified, node, uses_at_ban });
         }
         for log::NodeKey { node, key } in &wire.keys {
             people.keys.insert(*node, PublicKey::from_wire(key)?);

@@ -211,6 +211,12 @@ impl Sessions {
         }
     }
 
+    /// When a command was applied or refused, as long as it is the last of its session.
+    pub fn settled_at(&self, request: &RoomCommand) -> Option<SharedTime> {
+        let session = self.by_id.get(&request.session)?;
+        (session.last.as_ref()?.number == request.number).then_some(session.used)
+    }
+
     /// Closes sessions that have been idle for too long at `stamp`. It always checks `asked`, and sweeps a bounded number of
     /// others.
     pub fn expire(&mut self, stamp: SharedTime, asked: Option<SessionId>) {

@@ -294,6 +294,7 @@ mod largest {
         let rejection = Rejection::TrackGone(TrackId([255; 32])).to_wire();
         let reply = wire::SubmitReply {
             link_closed: false,
+            closed_link: None,
             revision: u64::MAX,
             effective_at: i64::MIN,
             entry: u64::MAX,

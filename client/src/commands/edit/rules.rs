@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::ids::{EntryId, check_user_name};
+use jam_proto::ids::{EntryId, RoomCode, check_user_name};
 use jam_proto::rules::{Access, MemberChange, Setting};
+use jam_proto::wire::v1::SubmitReply;
+use serde_json::Value;
 
 use super::{Edit, Editor, edit_json, nothing_current, song_of};
 use crate::commands::View;
@@ -15,6 +17,14 @@ use crate::print::text;
 
 /// Fewer characters of an id could be somebody's name.
 const ID_CHARS_MIN: usize = 8;
+
+/// A change of a member that is still to be shown.
+pub(in crate::commands) struct MemberChanged {
+    pub room: RoomCode,
+    pub reply: SubmitReply,
+    pub json: Value,
+    pub done: String,
+}
 
 impl Editor<'_> {
     /// `jam vote`; `entry`: only if this one is current.
@@ -68,7 +78,7 @@ impl Editor<'_> {
         &mut self,
         word: &str,
         change: MemberChange,
-    ) -> Result<(), Failure> {
+    ) -> Result<MemberChanged, Failure> {
         check_user_name(word)?;
         let edit = |view: &View| {
             let person = find_person(view, word)?;
@@ -79,16 +89,9 @@ impl Editor<'_> {
             Edit::new(Command::Member { person, change }, done)
         };
         let intent = text::member_changed(&word.into(), change);
-        let (settled, mut done) = self.settle(&intent, &intent, edit).await?;
-        let mut json = edit_json(&self.target.room, &settled);
-        if change == MemberChange::Ban {
-            json["link_closed"] = settled.reply.link_closed.into();
-        }
-        if settled.reply.link_closed {
-            done += "; the link that they came by no longer works for anybody, so run `jam invite` for a new one";
-        }
-        self.output.show(|| json, || done);
-        Ok(())
+        let (settled, done) = self.settle(&intent, &intent, edit).await?;
+        let json = edit_json(&self.target.room, &settled);
+        Ok(MemberChanged { room: settled.room, reply: settled.reply, json, done })
     }
 
     /// `jam close`

@@ -42,6 +42,18 @@ pub(super) async fn make(
     lifetime: Duration,
     uses: u32,
 ) -> Result<(), Failure> {
+    make_with(options, purpose, lifetime, uses, invite_json, "").await
+}
+
+/// As [`make`]. `describe` gives the JSON object that gets the link, and `heading` goes before the text.
+pub(super) async fn make_with(
+    options: &Options,
+    purpose: &Purpose,
+    lifetime: Duration,
+    uses: u32,
+    describe: impl FnOnce(&Invite) -> Value,
+    heading: &str,
+) -> Result<(), Failure> {
     let secret = InviteSecret(rand::random());
     let request = InviteRequest {
         secret: secret.0.to_vec(),
@@ -61,14 +73,14 @@ pub(super) async fn make(
     let warning = reachable::warning(&base, node.as_deref(), cluster.dialer()).await;
     let (link, invite) =
         (invite_link::write(&base, purpose, secret), reply.invite.unwrap_or_default());
-    let mut object = invite_json(&invite);
+    let mut object = describe(&invite);
     object["link"] = link.clone().into();
     if let Some(warning) = &warning {
         object["warning"] = warning.as_str().into();
     }
     let is_seen = stdout().is_terminal() && !options.quiet;
     let code = qr_code(&link).filter(|_| is_seen).unwrap_or_default();
-    options.output().show(|| object, || format!("{code}{link}"));
+    options.output().show(|| object, || format!("{heading}{code}{link}"));
     let command = match purpose {
         Purpose::Room(..) => "jam join 'LINK' --user NAME",
         Purpose::Reset(_) => "jam passwd --reset 'LINK'",

@@ -2,7 +2,7 @@
 
 import { keep } from '../../kept.js';
 import { events, hasAccount, nodes, rpc, userName } from '../../state/app.js';
-import { connectedRoom } from '../../state/commands.js';
+import { connectedRoom, submit } from '../../state/commands.js';
 import { publicLink, roomInvite, wallKey, wallLink, wallSecret } from '../../state/links.js';
 import { makeFair } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
@@ -17,6 +17,7 @@ import { inviteToJam } from '../social/invite.js';
 import { notices } from './status.js';
 
 const CHECK_WALL_MS = 20_000;
+const LINK_HOURS_MAX = 2160;
 
 /** The personal room becomes an ordinary one, so the music goes on, and guests never see later listening. */
 async function startJam() {
@@ -27,6 +28,31 @@ async function startJam() {
   await room.send({ kind: 'configure', setting: 'personal', value: 'off' });
 }
 
+/** @param {string} role @param {number} uses @param {number} hours */
+async function inviteBox(role, uses, hours) {
+  const invite = await roomInvite(role, uses, hours);
+  const about = `It lets ${counted(invite.uses, 'person', 'people')} in until ${dateTime(invite.expiresUnix)}.`;
+  return linkBox(await publicLink(`/j/${visit.code}#${invite.secret}`), about);
+}
+
+/** Bans somebody, and shows the link that replaces theirs. Resolves with whether it was applied. @param {import('../../api.js').Person} person */
+export async function banPerson({ id, name }) {
+  const applied = await submit({ kind: 'member', ...(id ? { id } : { name }), change: 'ban' });
+  if (!applied) return false;
+  const closed = applied.closed_link;
+  if (!closed) {
+    toast(`${name} is banned. No link has changed.`);
+    return true;
+  }
+  const hours = Math.min(Math.max(1, Math.ceil((closed.expires_unix - Date.now() / 1000) / 3600)), LINK_HOURS_MAX);
+  const about = `The link that they came by no longer works for anybody. This ${ROLES[closed.role]} link replaces it.`;
+  dialog(`${name} is banned`, () => [
+    h('p', '', about),
+    later(() => inviteBox(closed.role, closed.uses || 100, hours)),
+  ]);
+  return true;
+}
+
 export async function openInvite() {
   if (!visit.isJam && visit.may('manage')) await startJam();
   const offered = Object.entries(ROLES).slice(
@@ -35,13 +61,9 @@ export async function openInvite() {
   );
   const role = select(Object.fromEntries(offered), 'guest', { id: 'invite-role' });
   const uses = select({ 1: '1', 10: '10', 100: '100', 1000: '1,000' }, '100', { id: 'invite-uses' });
-  const hours = select({ 1: '1 hour', 24: '1 day', 168: '1 week', 2160: '90 days' }, '24', {});
+  const hours = select({ 1: '1 hour', 24: '1 day', 168: '1 week', [LINK_HOURS_MAX]: '90 days' }, '24', {});
   const box = h('div', 'contents');
-  const build = async () => {
-    const invite = await roomInvite(role.value, Number(uses.value), Number(hours.value));
-    const about = `It lets ${counted(invite.uses, 'person', 'people')} in until ${dateTime(invite.expiresUnix)}.`;
-    return linkBox(await publicLink(`/j/${visit.code}#${invite.secret}`), about);
-  };
+  const build = () => inviteBox(role.value, Number(uses.value), Number(hours.value));
   role.onchange = uses.onchange = hours.onchange = () => fill(box, later(build));
   fill(box, later(build));
   dialog('Invite people', ({ close }) => [

@@ -26,7 +26,6 @@ use jam_proto::convert::session_user;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::people::Actor;
-use jam_proto::room::Room;
 use jam_proto::rules::MemberChange;
 use jam_proto::shard::{Outcome, Shard};
 use jam_proto::wire::log::v1::OpenSession;
@@ -258,14 +257,18 @@ impl RoomsService {
             op => op?,
         };
         who.expect_send(&command, self.clock.now()).await?;
-        let closes_link = self.closes_link(&command);
-        let reply = match self.forwarder.propose(op, timeout).await? {
-            Outcome::Command(reply) => SubmitReply {
-                link_closed: closes_link && reply.rejection.is_none(),
-                ..reply.to_wire()
-            },
+        let mut reply = match self.forwarder.propose(op, timeout).await? {
+            Outcome::Command(reply) => reply.to_wire(),
             other => return Err(ApiError::strange(&other)),
         };
+        if reply.rejection.is_none()
+            && matches!(command.command, Command::Member { change: MemberChange::Ban, .. })
+        {
+            // The ban is applied, so no error may say that it was not.
+            self.forwarder.catch_up(timeout).await.map_err(|_| ApiError::Unknown)?;
+            reply.closed_link = self.group.read(|shard| shard.link_closed_by(&command));
+            reply.link_closed = reply.closed_link.is_some();
+        }
         if let Some(began) = began {
             began.end(Trace::of_reply(&reply), Step::Submit { has_parent: is_traced });
         }
@@ -287,22 +290,6 @@ impl RoomsService {
         while self.group.read(is_switching) && timeout_at(deadline, applied.changed()).await.is_ok()
         {
         }
-    }
-
-    /// Whether a command is a ban that would end an invite which is still open.
-    fn closes_link(&self, sent: &RoomCommand) -> bool {
-        let Command::Member { person, change: MemberChange::Ban } = &sent.command else {
-            return false;
-        };
-        let now = self.clock.now();
-        self.group.read(|shard| {
-            let is_banned = |room: &Arc<Room>| room.banned().any(|it| it.id() == person.id());
-            let invite = shard
-                .invite_ended_by_ban(person, &sent.room)
-                .and_then(|id| shard.people().invite(id));
-            invite.is_some_and(|invite| invite.is_open(shard.aged(now)))
-                && !shard.room(&sent.room).is_some_and(is_banned)
-        })
     }
 
     /// What the log is to hold of a command, if it may be proposed now.
