@@ -124,6 +124,10 @@ fn two_that_start_it_at_once_get_one_cluster_and_lost_pid_files_lose_no_node() {
 
     assert!(place.run(&["kill", "leader"]).status.success());
     assert_eq!(place.nodes().len(), 2);
+    let paused = ["1", "2"].map(|node| place.run(&["pause", node]).status.success());
+    assert!(paused.contains(&true));
+    assert!(place.run(&["resume", "leader"]).status.success());
+    assert!(stderr(&place.run(&["resume", "leader"])).contains("no node is paused"));
     assert!(place.run(&["wipe"]).status.success());
     assert_eq!(place.nodes(), Vec::<u32>::new());
     assert!(!place.folder.path().join("cluster").exists());
