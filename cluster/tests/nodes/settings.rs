@@ -75,6 +75,8 @@ fn what_is_wrong_is_named() {
     }
     let missing = jamd("id = 1", &["--check-config"], &[]);
     assert!(missing.stderr.contains("--data <DIR>"), "{missing:?}");
+    let alone = jamd("", &["--music", "Music"], &[]);
+    assert!(alone.code == 2 && alone.stderr.contains("add --found"), "{alone:?}");
 }
 
 #[tokio::test]

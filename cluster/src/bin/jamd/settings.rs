@@ -17,6 +17,8 @@ use toml::{Table, Value};
 
 /// Flags that say what to do with the settings, and are none themselves.
 const NO_SETTINGS: [&str; 5] = ["config", "check-config", "print-config", "help", "version"];
+const NO_CLUSTER: &str = "this node has no cluster yet; add --found to start one, --join TOKEN to join one, \
+                          or --id and --peers for a fixed set of nodes";
 /// Beyond this, the nearest name is none that somebody meant.
 const SIMILARITY_MIN: f64 = 0.7;
 
@@ -40,6 +42,12 @@ pub fn read(program: &Program) -> Result<CommandLine, ExitCode> {
     if !given.get_flag("print_config") {
         if let Ok(all) = lenient.try_get_matches_from(&line) {
             let implied = implied_flags(&all, World::real().disk.as_ref()).map_err(wrong)?;
+            // Without arguments, a shell may be asking for its completions.
+            let has_cluster =
+                !implied.is_empty() || all.contains_id("id") || all.contains_id("peers");
+            if !has_cluster && line.len() > 1 {
+                return Err(wrong(NO_CLUSTER.to_owned()));
+            }
             line.extend(implied.into_iter().map(OsString::from));
         }
         return program.read_line(line);
