@@ -29,7 +29,10 @@ pub(in crate::join) struct OrderNotices {
 
 impl OrderNotices {
     pub fn push(&mut self, event: &Event, words: String, now_ns: i64) {
-        if !event.by.is_upkeep() {
+        // Autoplay and radios note the reason for each pick, and replace picks as people come and go.
+        let is_routine = event.by.is_automatic()
+            && matches!(event.kind, EventKind::Noted { .. } | EventKind::Removed { .. });
+        if !event.by.is_upkeep() && !is_routine {
             self.waiting.push_back((event.clone(), words, now_ns));
         }
     }
@@ -129,6 +132,29 @@ mod tests {
         assert_eq!(take(&mut notices, 4, false), ["requests are open again"]);
         clear(&mut notices, 5);
         assert_eq!(take(&mut notices, 5, false), ["cleared"]);
+    }
+
+    #[test]
+    fn notes_and_removals_are_news_only_from_people() {
+        let entry = jam_proto::ids::EntryId(3);
+        let mut notices = OrderNotices::default();
+        for by in ["autoplay", "radio", "ann"] {
+            for kind in
+                [EventKind::Removed { entry }, EventKind::Noted { entry, text: "why".into() }]
+            {
+                let at = SharedTime(1);
+                let event = Event {
+                    revision: Revision(2),
+                    stamp: at,
+                    effective_at: at,
+                    by: by.into(),
+                    kind,
+                };
+                notices.push(&event, by.to_owned(), 0);
+            }
+        }
+        let told = Vec::from_iter(notices.take(None, 0).into_iter().map(|(_, words)| words));
+        assert_eq!(told, ["ann", "ann"]);
     }
 
     #[test]
