@@ -1,5 +1,6 @@
 //! The command line as people type it. Meaning is given to it in [`crate::commands`].
 
+mod absent_party;
 mod awaited;
 mod complete;
 mod config_file;
@@ -8,6 +9,7 @@ mod downloads;
 mod entries;
 mod finding;
 mod help;
+pub(crate) mod hints;
 pub(crate) mod hosts;
 pub(crate) mod known_rooms;
 mod logins;
@@ -24,7 +26,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use awaited::Awaited;
-use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser};
 pub use complete::complete_entries_by;
@@ -53,6 +55,7 @@ pub(crate) use verbs::party::PartyVerb;
 pub use verbs::people::{
     DeviceArgs, DevicesVerb, InviteArgs, InvitesVerb, MeVerb, PeopleVerb, PersonVerb, RegisterArgs,
 };
+pub(crate) use verbs::play_items::PlayItems;
 pub(crate) use verbs::playlists::{
     CollectionVerb, FollowArgs, ImportArgs, LIKED_TYPES, LikeArgs, MoveInArgs, Page, PlayListArgs,
     PlaylistVerb, ShareArgs, Which,
@@ -162,37 +165,9 @@ pub fn program(commit: Option<&'static str>) -> Program {
         version: env!("CARGO_PKG_VERSION"),
         commit,
         usage_code: 2,
-        synonyms: SYNONYMS,
+        synonyms: hints::SYNONYMS,
     }
 }
-
-/// What other players and tools call our commands.
-const SYNONYMS: jam_cli::Synonyms = &[
-    ("audiobook", &["podcast"]),
-    ("current", &["status"]),
-    ("delete", &["remove"]),
-    ("enqueue", &["add"]),
-    ("find", &["search"]),
-    ("idle", &["wait"]),
-    ("info", &["status"]),
-    ("insert", &["add"]),
-    ("list", &["queue", "rooms"]),
-    ("loop", &["repeat"]),
-    ("new", &["create"]),
-    ("now", &["status"]),
-    ("random", &["shuffle"]),
-    ("resume", &["play"]),
-    ("share", &["invite"]),
-    ("show", &["status", "queue"]),
-    ("signin", &["login"]),
-    ("signup", &["register"]),
-    ("start", &["play"]),
-    ("stop", &["pause"]),
-    ("switch", &["use"]),
-    ("unpause", &["play"]),
-    ("upload", &["add"]),
-    ("users", &["people"]),
-];
 
 impl Cli {
     /// Reads this process's command line, environment and configuration file.
@@ -237,19 +212,12 @@ pub(crate) fn read<V>(
         let is_help = jam_cli::is_help(&error) && !is_json_asked_for();
         match is_help || !error.use_stderr() {
             true => Unread::Help(error),
-            false => Unread::Wrong(Failure::Usage(complaint(program, &error, &command))),
+            false => {
+                let line = Vec::from_iter(std::env::args_os());
+                Unread::Wrong(Failure::Usage(hints::complaint(program, &error, &command, &line)))
+            }
         }
     })
-}
-
-/// People try `jam host --domain`, for which the parser would suggest `--join`.
-fn complaint(program: &Program, error: &clap::Error, command: &Command) -> String {
-    const DOMAIN: &str = "--domain is a flag of jamd; for friends on the internet, run \
-                          `jamd --domain NAME --data DIR --music DIR` instead of `jam host`";
-    match error.get(ContextKind::InvalidArg) {
-        Some(ContextValue::String(flag)) if flag == "--domain" => DOMAIN.to_owned(),
-        _ => program.complaint(error, command),
-    }
 }
 
 /// Why there is no command to carry out.
@@ -289,10 +257,9 @@ impl Options {
         let servers: Vec<Address> =
             self.given_servers().into_iter().map(|server| server.address).collect();
         if servers.is_empty() {
-            return Err(Failure::Usage(
-                "no servers are set; use --servers HOST:PORT,… or JAM_SERVERS, or start `jam host`"
-                    .into(),
-            ));
+            let none =
+                "no servers are set; use --servers HOST:PORT,… or JAM_SERVERS, or start `jam host`";
+            return Err(Failure::Usage(self.stopped_party().unwrap_or_else(|| none.to_owned())));
         }
         Ok(servers)
     }

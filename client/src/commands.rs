@@ -6,12 +6,14 @@ pub(crate) mod calibrate;
 mod catalog;
 mod certs;
 mod cluster;
+mod decade;
 mod downloads;
 mod dry_run;
 mod edit;
 mod export;
 mod file_failures;
 mod host;
+mod items;
 mod key;
 mod library;
 mod listening;
@@ -31,9 +33,12 @@ mod radio;
 mod remarks;
 mod remove;
 mod reorder;
+mod repeat;
 mod rooms;
 mod rules;
+mod search;
 mod shell;
+mod titles;
 mod wait;
 
 use std::time::Duration;
@@ -49,6 +54,7 @@ use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use tokio::time::timeout;
 
+use crate::cli::hints::RoomHint;
 use crate::cli::target::Target;
 use crate::cli::{AnyVerb, Options, Verb};
 use crate::error::{Failure, malformed};
@@ -85,11 +91,23 @@ pub(crate) async fn run_main(
     if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::LoggedOut) {
         downloads::check_in(typed).await;
     }
-    ended.map_err(|failure| typed.mention_host(failure))
+    ended
+        .map_err(|failure| typed.mention_host(failure))
+        .map_err(|failure| typed.mention_stopped_host(failure))
+        .map_err(|failure| typed.advise_guest(failure))
 }
 
 /// Does what the command line says.
 pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), Failure> {
+    let hint = RoomHint::of(&verb);
+    let ended = dispatch(typed, verb, output).boxed_local().await;
+    match hint {
+        Some(hint) => ended.map_err(|failure| hint.apply(failure)),
+        None => ended,
+    }
+}
+
+async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), Failure> {
     match verb {
         AnyVerb::Host(args) => Box::pin(host::run(typed, args)).await,
         AnyVerb::Bridge(args) => bridge::run(typed, args).boxed_local().await,
@@ -110,13 +128,24 @@ pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> R
         AnyVerb::Offline(verb) => downloads::run(&typed.logged_in(), verb).boxed_local().await,
         AnyVerb::Core(verb) => run(typed, verb, output).await,
         AnyVerb::AddItems(args) => add::add(&typed.logged_in(), args, output).boxed_local().await,
-        AnyVerb::Order(verb) => reorder::run(&typed.logged_in(), verb, output).boxed_local().await,
+        AnyVerb::PlayItems(args) => {
+            play::play_items(&typed.logged_in(), args, output).boxed_local().await
+        }
+        AnyVerb::ShowRepeat => repeat::show(&typed.logged_in(), output).boxed_local().await,
+        AnyVerb::Order(mut verb) => {
+            let options = typed.logged_in();
+            titles::resolve_in(&options, &mut verb).boxed_local().await?;
+            reorder::run(&options, verb, output).boxed_local().await
+        }
         AnyVerb::Podcast(args) => podcasts::run(&typed.logged_in(), args).boxed_local().await,
         AnyVerb::Collection(verb) => {
             Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
         }
         AnyVerb::Party(verb) => party::run(&typed.logged_in(), verb, output).boxed_local().await,
         AnyVerb::Radio(verb) => Box::pin(radio::run(&typed.logged_in(), verb, output)).await,
+        AnyVerb::Search(args) => {
+            search::search(&typed.logged_in(), &args, output).boxed_local().await
+        }
         AnyVerb::Catalog(verb) => library::run(&typed.logged_in(), verb, output).await,
         AnyVerb::Listening(verb) => listening::run(&typed.logged_in(), verb, for_join()).await,
     }
@@ -134,7 +163,7 @@ pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), 
         Verb::Create { name } => rooms::create(options, &name, output).await,
         Verb::Rooms(args) => rooms::list(options, &args, output).await,
         Verb::Add(args) => add::add(options, args.into(), output).boxed_local().await,
-        Verb::Remove { words } => remove::remove(options, &words, output).await,
+        Verb::Remove { words } => remove::remove(options, &words, output).boxed_local().await,
         Verb::Join(args) => {
             let identity = Identity::new(speaker_name(options, "jam join"), Start::Sounding);
             join_as(options, None, &args, identity, for_join(), output).await

@@ -11,6 +11,8 @@ use std::time::UNIX_EPOCH;
 use jam_world::system::{self, is_locked};
 
 const FOLDER: &str = "hosts";
+/// The default data folder of a party that was founded on this machine.
+pub(crate) const FOUNDED: &str = "host";
 /// In the data folder of a host that has no quorum: the address of its node.
 pub(crate) const WAITING: &str = "waiting";
 /// In the data folder of a host.
@@ -35,6 +37,14 @@ pub(crate) fn register(state_dir: &Path, login: &Path) -> io::Result<File> {
 pub(crate) fn logins(state_dir: &Path) -> Vec<PathBuf> {
     let running = entries(state_dir).into_iter().filter(|path| is_locked(path));
     running.filter_map(|path| Some(system::os_str(&fs::read(path).ok()?).into())).collect()
+}
+
+/// The login file of the host that started last, unless a host is running or its data folder is gone.
+pub(super) fn stopped(state_dir: &Path) -> Option<PathBuf> {
+    let entries = entries(state_dir);
+    let last = entries.last().filter(|_| !entries.iter().any(|path| is_locked(path)))?;
+    let login: PathBuf = system::os_str(&fs::read(last).ok()?).into();
+    login.parent()?.is_dir().then_some(login)
 }
 
 fn entries(state_dir: &Path) -> Vec<PathBuf> {

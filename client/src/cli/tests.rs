@@ -36,9 +36,9 @@ fn a_token_may_come_from_a_file() {
 #[test]
 fn words_that_people_try_stand_for_commands() {
     let command = command();
-    for (word, meant) in SYNONYMS {
+    for (word, meant) in hints::SYNONYMS {
         assert!(command.find_subcommand(word).is_none(), "`jam {word}` is a command");
-        for name in *meant {
+        for name in meant.iter().filter_map(|line| line.split(' ').next()) {
             assert!(command.find_subcommand(name).is_some(), "there is no `jam {name}`");
         }
     }
@@ -86,4 +86,21 @@ fn list_and_remove_mean_what_the_other_words_do() {
     }
     assert_eq!(read("cluster list"), read("cluster members"));
     assert_eq!(read("podcasts"), read("podcast"));
+}
+
+#[test]
+fn settings_for_other_commands_do_not_make_play_replace_the_list() {
+    let always = |arg: clap::Arg| match arg.get_long() {
+        Some("all" | "shuffle" | "next") => arg.default_value("true"),
+        _ => arg,
+    };
+    let read = |line: &str| {
+        let jam = command().mut_subcommands(|verb| verb.mut_args(always));
+        let matches = jam.try_get_matches_from(line.split(' '));
+        matches.and_then(|it| AnyVerb::read(&it)).expect(line)
+    };
+    assert!(matches!(read("jam play"), AnyVerb::Core(Verb::Play(_))));
+    assert!(matches!(read("jam play --all"), AnyVerb::PlayItems(_)));
+    let moved = read("jam move 3 --to-end");
+    assert!(matches!(moved, AnyVerb::Order(OrderVerb::Move(args)) if !args.next));
 }

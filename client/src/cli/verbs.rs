@@ -19,6 +19,7 @@ mod look;
 mod order;
 pub(super) mod party;
 pub(super) mod people;
+pub(super) mod play_items;
 pub(super) mod playlists;
 pub(super) mod podcasts;
 pub(super) mod radio;
@@ -84,7 +85,7 @@ pub enum Verb {
     /// Start the music, or play a song, an album, an artist or a playlist now
     #[command(
         override_usage = "jam play [OPTIONS] [ROOM] [ENTRY|ID|FILE|WORDS]...",
-        after_help = "Examples:\n  jam play\n  jam play 17       play this song of the queue now\n  jam play ABCD-EFGH-JKMN 17\n  jam play blue hour\n  jam play song-12\n\nWords search the library only at a terminal. In a script, use `jam add --find WORDS --now`."
+        after_help = "Examples:\n  jam play\n  jam play 17       play this song of the queue now\n  jam play ABCD-EFGH-JKMN 17\n  jam play blue hour\n  jam play 80s --shuffle\n  jam play --shuffle     the whole library\n  jam play song-12\n\nWords search the library only at a terminal, and a number is always an entry. Otherwise, use\n`jam play --find WORDS`."
     )]
     Play(PlayArgs),
     /// Pause the music
@@ -120,7 +121,7 @@ pub enum Verb {
         entry: Option<u64>,
     },
     /// Go back to the start of the previous song
-    #[command(visible_alias = "prev", after_help = "Example:\n  jam back")]
+    #[command(visible_alias = "prev", alias = "previous", after_help = "Example:\n  jam back")]
     Back(RoomArg),
     /// List the queue, the current song first
     #[command(
@@ -132,10 +133,10 @@ pub enum Verb {
     #[command(
         visible_alias = "rm",
         override_usage = "jam remove [OPTIONS] [ROOM] <ENTRY>...",
-        after_help = "Examples:\n  jam remove 17\n  jam remove ABCD-EFGH-JKMN 3 5-8 l45\n  jam remove --group 17"
+        after_help = "Examples:\n  jam remove 17\n  jam remove wooden orchard\n  jam remove ABCD-EFGH-JKMN 3 5-8 l45\n  jam remove --group 17"
     )]
     Remove {
-        /// Entry numbers (3), ranges of them (5-8), or row ids from `jam queue --all`. A room may come before them
+        /// Entry numbers (3), ranges of them (5-8), row ids from `jam queue --all`, or a song's title. A room may come before them
         #[arg(required = true, value_name = "ENTRY", add = complete::entries())]
         words: Vec<String>,
     },
@@ -143,7 +144,7 @@ pub enum Verb {
     #[command(
         visible_alias = "mv",
         allow_missing_positional = true,
-        after_help = "Examples:\n  jam move 17 --before 12\n  jam move 17 --after 12\n  jam move ABCD-EFGH-JKMN 17 --to-end"
+        after_help = "Examples:\n  jam move 17 --next\n  jam move \"wooden orchard\" --before 12\n  jam move 17 --after 12\n  jam move ABCD-EFGH-JKMN 17 --to-end"
     )]
     Move(MoveArgs),
     /// Remove the requests, the list and the radio; the current song plays on
@@ -155,7 +156,7 @@ pub enum Verb {
     /// Repeat all songs, the current song, or nothing
     #[command(
         allow_missing_positional = true,
-        after_help = "Examples:\n  jam repeat all\n  jam repeat one      until somebody skips the song\n  jam repeat ABCD-EFGH-JKMN off"
+        after_help = "Examples:\n  jam repeat          show the mode\n  jam repeat all\n  jam repeat one      until somebody skips the song\n  jam repeat ABCD-EFGH-JKMN off"
     )]
     Repeat(RepeatArgs),
     /// List the songs that were played, oldest first

@@ -4,8 +4,11 @@ use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
+use jam_proto::wire::v1::browse_client::BrowseClient;
 use jam_proto::wire::v1::catalog_client::CatalogClient;
-use jam_proto::wire::v1::{GetRequest, ListRequest, Listing, Row, SearchRequest};
+use jam_proto::wire::v1::{
+    Arrangement, BrowseRequest, GetRequest, ListRequest, Listing, Row, SearchRequest,
+};
 
 use crate::cli::Options;
 use crate::cli::target::Target;
@@ -96,6 +99,34 @@ impl Catalog {
         self.cluster
             .ask("the list", async |node, _| client(&node).list(request.clone()).await)
             .await
+    }
+
+    /// As [`Self::list`], but only the rows that pass the filter, if there is one.
+    pub async fn list_filtered(
+        &mut self,
+        request: ListRequest,
+        filter: Option<&Arrangement>,
+    ) -> Result<Listing, Failure> {
+        let Some(filter) = filter else { return self.list(request).await };
+        let ListRequest { r#type, within, role, order, seed, offset, limit, .. } = request;
+        let request = BrowseRequest {
+            r#type,
+            within,
+            role,
+            arrangement: Some(Arrangement { order, seed, ..filter.clone() }),
+            offset,
+            limit,
+            room: self.room.clone(),
+            user: self.user.clone(),
+        };
+        self.cluster.extend(self.deadline);
+        let asking = self.cluster.ask("the list", async |node, _| {
+            let client = node.service(BrowseClient::new);
+            client.max_decoding_message_size(PAGE_BYTES_MAX).page(request.clone()).await
+        });
+        let page = asking.await?;
+        let rows = page.entries.into_iter().filter_map(|entry| entry.row).collect();
+        Ok(Listing { rows, total: page.total })
     }
 
     /// The row of an id, whatever its kind, or the best match of this kind for words.

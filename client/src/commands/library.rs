@@ -10,6 +10,7 @@ pub(super) mod room;
 pub(super) mod settings;
 mod status;
 
+pub(super) use self::browse::show_pages;
 use crate::cli::{CatalogVerb, LibraryVerb, Options};
 use crate::error::Failure;
 use crate::print::output::Output;
@@ -20,7 +21,6 @@ pub(super) async fn run(
     output: Output,
 ) -> Result<(), Failure> {
     match verb {
-        CatalogVerb::Search(args) => browse::search(options, &args, output).await,
         CatalogVerb::Songs(args) => browse::list(options, "song", args, output).await,
         CatalogVerb::Albums(args) => browse::list(options, "album", args, output).await,
         CatalogVerb::Artists(args) => browse::list(options, "artist", args, output).await,

@@ -7,6 +7,7 @@ mod feeds;
 mod index;
 mod play;
 mod reading;
+mod search;
 mod service;
 mod show;
 mod store;
@@ -17,6 +18,7 @@ use serde_json::{Value, json};
 
 pub(super) use self::backup::Subscriptions;
 pub(super) use self::feeds::keep_refreshing;
+pub(super) use self::search::Episodes;
 use self::service::Service;
 pub(super) use self::store::Store;
 use crate::cli::{Options, PodcastArgs, PodcastVerb};

@@ -1,6 +1,7 @@
 //! `jam similar`, `jam radio` and `jam mix`.
 
 use jam_proto::error_code::ErrorCode;
+use jam_proto::library::Selection;
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::radio_client::RadioClient;
 use jam_proto::wire::v1::{
@@ -10,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::catalog::{Catalog, is_id};
 use super::library::room;
-use super::once;
+use super::{View, once};
 use crate::cli::target::Target;
 use crate::cli::{AddItems, MixArgs, Options, RadioArgs, RadioVerb, SimilarArgs};
 use crate::error::Failure;
@@ -63,9 +64,21 @@ async fn seed(catalog: &mut Catalog, words: &[String], output: Output) -> Result
     Ok(row.id)
 }
 
+/// Its id.
+async fn current_song(options: &Options) -> Result<String, Failure> {
+    let entry = View::of(&mut Target::find(options, None).await?).await?.current().entry;
+    let silent = "nothing is playing; name a song, as in `jam similar blue monday`";
+    let entry = entry.ok_or_else(|| Failure::refused(ErrorCode::EntryUnknown, silent))?;
+    Ok(Selection::Track(entry.track).to_string())
+}
+
 async fn similar(options: &Options, args: &SimilarArgs, output: Output) -> Result<(), Failure> {
     let mut catalog = Catalog::open(options).await?;
-    let id = seed(&mut catalog, &args.words, output).await?;
+    let words = match args.words.is_empty() {
+        true => vec![current_song(options).await?],
+        false => args.words.clone(),
+    };
+    let id = seed(&mut catalog, &words, output).await?;
     let request =
         SimilarRequest { id, room: String::new(), limit: args.limit, user: options.user()? };
     let asking = catalog.cluster.ask("similar songs", async |node, _| {

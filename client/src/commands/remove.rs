@@ -1,13 +1,13 @@
-//! `jam remove`: songs out of a queue, by their numbers or row ids.
+//! `jam remove`: songs out of a queue, by their numbers, row ids or titles.
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::order::RowId;
 
-use super::View;
 use super::edit::{claim, edit_json, finish, song_of};
 use super::reorder::OrderEditor;
+use super::{View, titles};
 use crate::cli::target::Target;
 use crate::cli::{Entries, Options};
 use crate::error::Failure;
@@ -24,6 +24,7 @@ pub(super) async fn remove(
     if words.is_empty() {
         return Err(Failure::Usage("give the entry numbers from `jam queue`".into()));
     }
+    let words = titles::resolve(options, &mut target, words).await?;
     let (rows, entries): (Vec<_>, Vec<_>) =
         words.iter().cloned().partition(|word| RowId::parse(word).is_some());
     let named = entries.iter().map(|word| Entries::parse(word)).collect::<Result<Vec<_>, _>>();

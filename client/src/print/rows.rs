@@ -46,6 +46,7 @@ fn contents(row: &Row) -> String {
     let songs = text::count(row.songs as usize, "song");
     text::clean(&match (row.r#type.as_str(), row.date.get(..4)) {
         ("song" | "person", _) => row.album.clone(),
+        ("episode", _) => format!("episode of {}", row.album),
         ("podcast", _) => format!("podcast, {}", text::count(row.songs as usize, "episode")),
         (_, Some(year)) => format!("{year}, {songs}"),
         _ if row.albums > 0 => format!("{}, {songs}", text::count(row.albums as usize, "album")),
@@ -57,6 +58,7 @@ fn contents(row: &Row) -> String {
 pub(crate) fn length(row: &Row) -> String {
     match row.state.as_str() {
         "offline" | "missing" | "restricted" => text::clean(&row.state),
+        _ if row.r#type == "episode" && row.length_ms == 0 => String::new(),
         _ if matches!(row.r#type.as_str(), "person" | "podcast") => String::new(),
         _ => text::clock(Flicks::from_millis(row.length_ms as i64)),
     }

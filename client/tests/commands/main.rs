@@ -2,6 +2,7 @@
 
 mod earlier;
 mod fake;
+mod guesses;
 mod heard;
 mod listening;
 mod messages;

@@ -59,7 +59,8 @@ impl Program {
         }
     }
 
-    /// The commands that somebody may have meant: by what other programs call them, or else by how they are written.
+    /// The commands that somebody may have meant: by what other programs call them, by their name below another command, or else by how
+    /// they are written.
     fn meant_by(&self, word: &str, command: &Command) -> Vec<String> {
         let names = || {
             let commands = command.get_subcommands().filter(|command| !command.is_hide_set());
@@ -67,11 +68,20 @@ impl Program {
         };
         let synonym = self.synonyms.iter().find(|(synonym, _)| *synonym == word);
         if let Some((_, meant)) = synonym {
-            let known = meant.iter().filter(|name| names().any(|known| known == **name));
+            let is_known = |line: &str| names().any(|name| line.split(' ').next() == Some(name));
+            let known = meant.iter().filter(|line| is_known(line));
             let known: Vec<String> = known.map(|name| (*name).to_owned()).collect();
             if !known.is_empty() {
                 return known;
             }
+        }
+        let parents = command.get_subcommands().filter(|parent| {
+            parent.get_subcommands().any(|below| below.get_name() == word && !below.is_hide_set())
+        });
+        let nested: Vec<String> =
+            parents.map(|parent| format!("{} {word}", parent.get_name())).collect();
+        if !nested.is_empty() {
+            return nested;
         }
         names().filter(|name| is_like(word, name)).map(str::to_owned).collect()
     }

@@ -39,6 +39,37 @@ fn a_device_without_a_room_uses_that_of_its_account() -> Result<()> {
 }
 
 #[test]
+fn flags_decades_titles_and_episodes_are_understood() -> Result<()> {
+    let site = Collection::start(1)?;
+    site.write("talk.mp3", ["Pilot", "Kim", "Tide Talk", "1", ""])?;
+    for line in ["create Party", "podcast add talk.mp3"] {
+        site.jam("host", line)?;
+    }
+    assert_eq!(site.titles("host", "songs harbour soren")?, ["Harbour Lights"]);
+    assert_eq!(site.titles("host", "albums soren")?, ["Crossing", "Diary"]);
+    assert_eq!(site.titles("host", "albums nineties")?, ["Diary"]);
+    assert_eq!(site.titles("host", "add --find 90s folk --dry-run")?, ["Secret"]);
+    assert_eq!(site.text("host", "search pilot --type all", "type")?, "episode");
+    site.expect_shown("host", "search pilot", "episode of")?;
+
+    // The room is paused, so that none of the short songs ends meanwhile.
+    let added = site.jam("host", "add --find 2000s")?.remove(0);
+    assert_eq!((&added["title"], &added["following"]), (&"Harbour Lights".into(), &1.into()));
+    site.jam("host", "add --find secret")?;
+    site.jam("host", "move secret --next")?;
+    assert_eq!(site.titles("host", "queue --all")?, ["Harbour Lights", "Secret", "Anchor"]);
+    site.jam("host", "remove anchor")?;
+    assert_eq!(site.titles("host", "queue --all")?, ["Harbour Lights", "Secret"]);
+    assert_eq!(site.text("host", "add --find pilot", "type")?, "episode");
+    site.expect_shown("host", "similar", "like the song Søren — Harbour Lights")?;
+
+    site.expect_shown("host", "play 00s", "1 more to follow")?;
+    site.expect_shown("host", "play soren --shuffle", "2 more to follow from Søren")?;
+    assert_eq!(site.text("host", "play --shuffle", "from")?, "All songs");
+    site.expect_shown("host", "play pilot", "playing ")
+}
+
+#[test]
 fn playlists_take_bare_names_ranges_and_after() -> Result<()> {
     let site = with_account()?;
     site.expect_shown("ann", "playlist create Long anchor", "quotes: \"Long anchor\"")?;

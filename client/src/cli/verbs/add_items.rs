@@ -39,6 +39,14 @@ pub(crate) struct ItemFlags {
     pub shuffle: bool,
 }
 
+impl ItemFlags {
+    /// How many of `--find`, `--item` and `--all` are given.
+    pub fn selections(&self) -> usize {
+        let given = [!self.find.is_empty(), !self.item.is_empty(), self.all];
+        given.into_iter().filter(|is_given| *is_given).count()
+    }
+}
+
 impl From<AddArgs> for AddItems {
     fn from(AddArgs { words, next, dry_run }: AddArgs) -> Self {
         Self { words, next, dry_run, ..Self::default() }
@@ -66,8 +74,7 @@ impl AddItems {
     pub(super) fn read(add: &ArgMatches) -> Result<Self, clap::Error> {
         let AddArgs { words, next, dry_run } = AddArgs::from_arg_matches(add)?;
         let flags = ItemFlags::from_arg_matches(add)?;
-        let given = [!flags.find.is_empty(), !flags.item.is_empty(), flags.all];
-        let problem = match given.into_iter().filter(|is_given| *is_given).count() {
+        let problem = match flags.selections() {
             _ if next && flags.now => "give either --next or --now",
             0 if !words.is_empty() => return Ok(Self { room: None, words, next, dry_run, flags }),
             0 | 2.. => "give either files, --find, --item or --all",

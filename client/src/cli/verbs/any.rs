@@ -11,9 +11,10 @@ use super::bridge::BridgeArgs;
 use super::code_login::CodeLogin;
 use super::downloads::OfflineVerb;
 use super::host::HostArgs;
-use super::library::CatalogVerb;
+use super::library::{CatalogVerb, SearchArgs};
 use super::listening::ListeningVerb;
 use super::party::PartyVerb;
+use super::play_items::PlayItems;
 use super::playlists::CollectionVerb;
 use super::podcasts::PodcastArgs;
 use super::radio::RadioVerb;
@@ -42,6 +43,11 @@ pub(crate) enum AnyVerb {
         #[command(subcommand)]
         verb: Option<AppPasswordVerb>,
     },
+    /// Search the library, best match first
+    #[command(
+        after_help = "Examples:\n  jam search blue monday\n  jam search bjork --type album --limit 5\n\nWords may come in any order, lack accents and have typos. The last one may be incomplete."
+    )]
+    Search(SearchArgs),
     #[command(skip)]
     Machines(MachinesVerb),
     #[command(skip)]
@@ -52,6 +58,10 @@ pub(crate) enum AnyVerb {
     KeyedBackup(KeyedBackup),
     #[command(skip)]
     AddItems(AddItems),
+    #[command(skip)]
+    PlayItems(PlayItems),
+    #[command(skip)]
+    ShowRepeat,
     #[command(flatten)]
     Order(OrderVerb),
     #[command(flatten)]
@@ -112,6 +122,8 @@ impl AnyVerb {
         let jam = Self::augment_subcommands(jam).about(about).long_about(None);
         jam.mut_subcommands(|command| match command.get_name() {
             "add" => AddItems::extend(command),
+            "play" => PlayItems::extend(command),
+            "repeat" => command.mut_args(|arg| arg.required(false)),
             "login" => CodeLogin::extend(command),
             "cluster" => KeyedBackup::extend(RemoveMachine::extend(
                 MachinesVerb::augment_subcommands(command),
@@ -143,6 +155,10 @@ impl AnyVerb {
             Some(("add", add)) if AddItems::is_meant(add) => {
                 AddItems::read(add).map(Self::AddItems)
             }
+            Some(("play", play)) if PlayItems::is_meant(play) => {
+                PlayItems::read(play).map(Self::PlayItems)
+            }
+            Some(("repeat", repeat)) if !repeat.contains_id("what") => Ok(Self::ShowRepeat),
             Some(("cluster", cluster))
                 if cluster.subcommand_name().is_some_and(MachinesVerb::has_subcommand) =>
             {
@@ -158,7 +174,8 @@ impl AnyVerb {
     /// As [`Verb::changes_something`].
     pub fn changes_something(&self) -> bool {
         match self {
-            Self::Host(_) => false,
+            Self::Host(_) | Self::Search(_) | Self::ShowRepeat => false,
+            Self::PlayItems(_) => true,
             Self::Machines(_) | Self::RemoveMachine(_) | Self::CodeLogin(_) => true,
             Self::Bridge(args) => args.changes_something(),
             Self::AppPassword { verb } => !matches!(verb, None | Some(AppPasswordVerb::List)),

@@ -6,18 +6,15 @@ use clap::{Args, Subcommand};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum CatalogVerb {
-    /// Search the library, best match first
-    #[command(
-        after_help = "Examples:\n  jam search blue monday\n  jam search bjork --type album --limit 5\n\nWords may come in any order, lack accents and have typos. The last one may be incomplete."
-    )]
-    Search(SearchArgs),
     /// List the songs of the library
     #[command(
-        after_help = "Examples:\n  jam songs --album homogenic\n  jam songs --order added --limit 20"
+        after_help = "Examples:\n  jam songs blue hour\n  jam songs --album homogenic\n  jam songs --order added --limit 20"
     )]
     Songs(ListArgs),
     /// List the albums of the library
-    #[command(after_help = "Examples:\n  jam albums\n  jam albums --artist bjork --order year")]
+    #[command(
+        after_help = "Examples:\n  jam albums\n  jam albums 90s\n  jam albums --artist bjork --order year"
+    )]
     Albums(ListArgs),
     /// List the album artists of the library
     #[command(
@@ -63,8 +60,8 @@ pub(crate) struct SearchArgs {
     /// Words of a title, an artist, an album or a composer, a genre, or a decade such as 80s
     #[arg(required = true)]
     pub words: Vec<String>,
-    /// Find only this type [default: all, but no genres and podcasts with --json]
-    #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist", "genre", "playlist", "podcast", "all"])]
+    /// Find only this type [default: all, but no genres, podcasts and episodes with --json]
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist", "genre", "playlist", "podcast", "episode", "all"])]
     pub kind: Option<String>,
     /// List at most this number of matches
     #[arg(long, value_name = "N", default_value = "20")]
@@ -76,6 +73,8 @@ pub(crate) struct SearchArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
+    /// Only those with these words in their name, artist or album, or those of a decade such as 80s
+    pub words: Vec<String>,
     /// Only those of this album: its id, or words
     #[arg(long, value_name = "ID", conflicts_with_all = ["artist", "genre"])]
     pub album: Option<String>,

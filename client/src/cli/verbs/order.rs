@@ -20,7 +20,7 @@ pub struct MoveArgs {
     /// Which room
     #[command(flatten)]
     pub room: RoomArg,
-    /// An entry number, or a row id from `jam queue --all`
+    /// An entry number, a row id from `jam queue --all`, or a song's title
     #[arg(required = true, value_parser = clap::value_parser!(u64).range(1..), add = complete::entries())]
     pub entry: u64,
     /// Move it before this entry
@@ -49,10 +49,13 @@ pub struct RepeatArgs {
 #[derive(ValueEnum, Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Repeated {
     /// Nothing
+    #[value(alias = "none")]
     Off,
     /// The whole list, or else the requests
+    #[value(alias = "on")]
     All,
     /// The current song, until somebody skips it
+    #[value(alias = "song", alias = "track")]
     One,
 }
 

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand, value_parser};
 pub(crate) enum RadioVerb {
     /// List songs and artists like a song, artist, album or playlist
     #[command(
-        after_help = "Examples:\n  jam similar blue monday\n  jam similar new order --type artist"
+        after_help = "Examples:\n  jam similar\n  jam similar blue monday\n  jam similar new order --type artist"
     )]
     Similar(SimilarArgs),
     /// Play on from a song, artist, album or playlist
@@ -23,8 +23,8 @@ pub(crate) enum RadioVerb {
 
 #[derive(Args, Debug)]
 pub(crate) struct SimilarArgs {
-    /// An id, or words to search for
-    #[arg(value_name = "ID", required = true)]
+    /// An id, or words to search for [default: the current song]
+    #[arg(value_name = "ID")]
     pub words: Vec<String>,
     /// List only songs, or only artists
     #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "artist"])]

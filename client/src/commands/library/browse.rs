@@ -1,28 +1,23 @@
-//! `jam search`, `songs`, `albums`, `artists` and `genres`.
+//! `jam songs`, `albums`, `artists` and `genres`.
 
 use jam_proto::library::{Group, GroupKind};
-use jam_proto::wire::v1::{ListRequest, Listing};
+use jam_proto::wire::v1::{Arrangement, ListRequest, Listing};
 
-use crate::cli::{ListArgs, Options, SearchArgs};
+use crate::cli::{ListArgs, Options};
 use crate::commands::catalog::{Catalog, PAGE_ROWS};
+use crate::commands::decade::Decade;
 use crate::error::Failure;
 use crate::print::output::Output;
 use crate::print::rows;
 
-pub(super) async fn search(
-    options: &Options,
-    args: &SearchArgs,
-    output: Output,
-) -> Result<(), Failure> {
-    let mut catalog = Catalog::open(options).await?;
-    let (words, kind) = (args.words.join(" "), args.kind.as_deref().unwrap_or_default());
-    // Scripts get the further types only if they ask.
-    let types: (&str, &[&str]) = match (kind, output.is_json()) {
-        ("all", _) | ("", false) => ("", &["genre", "podcast"]),
-        _ => (kind, &[]),
-    };
-    let page = async |offset, limit| catalog.search_widely(&words, types, offset, limit).await;
-    show_pages(args.offset, args.limit, page, "no matches; try other words", output).await
+/// `None`: there are no words.
+fn filter_of(words: &[String]) -> Option<Arrangement> {
+    let words = words.join(" ");
+    match Decade::named_in(&words).filter(|decade| decade.rest.is_empty()) {
+        Some(decade) => Some(decade.filter()),
+        None if words.trim().is_empty() => None,
+        None => Some(Arrangement { words, ..Arrangement::default() }),
+    }
 }
 
 pub(super) async fn list(
@@ -39,7 +34,11 @@ pub(super) async fn list(
             request.within = catalog.resolve(&text, kind).await?.id;
         }
     }
-    let none = format!("no {kind}s; `jamd --music DIR` and `jam library add` fill the library");
+    let filter = filter_of(&args.words);
+    let none = match filter {
+        Some(_) => format!("no {kind}s match; `jam search` also forgives typos"),
+        None => format!("no {kind}s; `jamd --music DIR` and `jam library add` fill the library"),
+    };
     let is_plain = args.role.is_none() && !output.is_json();
     let is_paged = args.offset > 0 || args.limit.is_some();
     let roles = match (kind, Group::parse(&request.within).map(|group| group.kind)) {
@@ -47,7 +46,7 @@ pub(super) async fn list(
         ("album", Some(GroupKind::Artist)) if is_plain && !is_paged => {
             let mut first_of = async |role: &str| {
                 let first = ListRequest { role: role.to_owned(), limit: 1, ..request.clone() };
-                catalog.list(first).await.map(|listing| listing.rows)
+                catalog.list_filtered(first, filter.as_ref()).await.map(|listing| listing.rows)
             };
             match (first_of("main").await?, first_of("guest").await?) {
                 // An older node ignores the role.
@@ -69,7 +68,8 @@ pub(super) async fn list(
             _ => format!("no {kind}s in this role; `--role all` lists all"),
         };
         let page = async |offset, limit| {
-            catalog.list(ListRequest { offset, limit, ..request.clone() }).await
+            let request = ListRequest { offset, limit, ..request.clone() };
+            catalog.list_filtered(request, filter.as_ref()).await
         };
         show_pages(args.offset, args.limit.unwrap_or(u32::MAX), page, &none, output).await?;
     }
@@ -77,7 +77,7 @@ pub(super) async fn list(
 }
 
 /// Prints each page as it arrives.
-async fn show_pages(
+pub(in crate::commands) async fn show_pages(
     mut offset: u32,
     limit: u32,
     mut page: impl AsyncFnMut(u32, u32) -> Result<Listing, Failure>,

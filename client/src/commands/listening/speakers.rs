@@ -152,6 +152,7 @@ pub(super) async fn set_cap(options: &Options, cap: u32) -> Result<(), Failure> 
 async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
     if options.login.is_none() {
         let why = "your devices find each other through an account; run `jam login` or `jam register`, or listen with `jam join`";
+        let why = options.stopped_party().unwrap_or_else(|| why.to_owned());
         return Err(Failure::refused(ErrorCode::Unauthenticated, why));
     }
     options.find().await

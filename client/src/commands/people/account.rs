@@ -193,5 +193,6 @@ async fn me(options: &Options, with_rooms: bool) -> Result<MeReply, Failure> {
 
 fn login(options: &Options) -> Result<&Login, Failure> {
     let none = Denial::NeedsLogin;
-    options.login.as_deref().ok_or_else(|| Failure::refused(none.code(), none.to_string()))
+    let why = || options.stopped_party().unwrap_or_else(|| none.to_string());
+    options.login.as_deref().ok_or_else(|| Failure::refused(none.code(), why()))
 }

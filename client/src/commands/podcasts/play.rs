@@ -24,7 +24,16 @@ const RESTART_AFTER: Flicks = Flicks::from_secs(3);
 const NO_CHAPTERS: &str = "this episode has no chapters";
 
 pub(super) async fn play(service: &mut Service<'_>, args: &PlayEpisodeArgs) -> Result<(), Failure> {
-    let (options, mut target) = (service.options, target(service, args.alone).await?);
+    let target = target(service, args.alone).await?;
+    play_in(service, target, args).await
+}
+
+pub(super) async fn play_in(
+    service: &mut Service<'_>,
+    mut target: Target,
+    args: &PlayEpisodeArgs,
+) -> Result<(), Failure> {
+    let options = service.options;
     let listed = chosen(service, &args.episode.join(" ")).await?;
     let is_part = listed.episode.book && service.page(&listed.row.album_id, 0).await?.total > 1;
     let (when, done) = match (args.queue, args.next) {

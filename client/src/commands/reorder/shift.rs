@@ -12,6 +12,12 @@ use crate::error::Failure;
 
 impl OrderEditor<'_> {
     pub(super) async fn shift(mut self, args: MoveRow) -> Result<(), Failure> {
+        if args.next {
+            let reply = self.edit("next", &args.row).await?;
+            let done = format!("{} plays next", song(&reply, &args.row));
+            self.show(&reply, json!({"row": args.row, "repeated": reply.song.is_none()}), done);
+            return Ok(());
+        }
         let is_enough = |order: &OrderPage| {
             let mut named = args.before.iter().chain(&args.after).chain([&args.row]);
             named.all(|word| find(order, word).is_some())

@@ -43,7 +43,12 @@ pub(super) fn read(line: &str) -> Result<Asked, String> {
         Err(help) if jam_cli::is_help(&help) || !help.use_stderr() => {
             Ok(Asked::Help(help.to_string()))
         }
-        Err(error) => Err(cli::program(None).complaint_about(&error, &command, words)),
+        Err(error) => Err(cli::hints::complaint(
+            &cli::program(None),
+            &error,
+            &command,
+            &Vec::from_iter(words),
+        )),
     }
 }
 
@@ -85,6 +90,9 @@ fn is_for_screen(verb: &AnyVerb) -> bool {
             verb,
             AnyVerb::Offline(_)
                 | AnyVerb::AddItems(_)
+                | AnyVerb::PlayItems(_)
+                | AnyVerb::ShowRepeat
+                | AnyVerb::Search(_)
                 | AnyVerb::Order(_)
                 | AnyVerb::Party(_)
                 | AnyVerb::Radio(_)
