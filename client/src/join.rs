@@ -186,7 +186,10 @@ impl Session<'_> {
         {
             return Err(Failure::refused(ErrorCode::Audio, trouble));
         }
-        output.show_last(|| summary.to_json(&status), || summary.to_text(&status));
+        // `jam host` ends by saying what becomes of the party.
+        if !self.identity.is_host || output.is_json() || options.verbose {
+            output.show_last(|| summary.to_json(&status), || summary.to_text(&status));
+        }
         Ok(next.map(|room| Target::new(options, cluster, room)))
     }
 
@@ -232,7 +235,11 @@ impl Session<'_> {
         let mut device = Device::new(speaker, *spec != OutputSpec::None, memory, is_json);
         device.restore(&listener, was_silent);
         let here = presence::watch(listener.nodes().clone(), room.clone(), tasks);
-        Ok(Listening::new(listener, device, user.clone(), here, is_json))
+        let mut listening = Listening::new(listener, device, user.clone(), here, is_json);
+        if *is_host {
+            listening.omit_start();
+        }
+        Ok(listening)
     }
 }
 

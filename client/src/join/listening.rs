@@ -74,6 +74,11 @@ impl Listening {
         }
     }
 
+    /// As [`Notices::omit_start`].
+    pub fn omit_start(&mut self) {
+        self.notices.omit_start();
+    }
+
     /// Runs a face until it ends, the time is over or a signal comes.
     pub async fn attend(
         &mut self,

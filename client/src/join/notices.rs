@@ -3,6 +3,7 @@
 mod events;
 mod status;
 
+use jam_proto::event::EventKind;
 use jam_proto::ids::EntryId;
 use jam_proto::room::Room;
 use jam_proto::sync::clock_follower::Moved;
@@ -39,6 +40,9 @@ pub(super) struct Notices {
     lost_frames: u64,
     lost_frames_then: u64,
     coarse: bool,
+    /// These two hold until the player first leaves its pause.
+    omits_pause: bool,
+    omits_play: bool,
     /// The last song was called.
     pub requests_closed: bool,
 }
@@ -61,8 +65,16 @@ impl Notices {
             lost_frames: 0,
             lost_frames_then: 0,
             coarse: false,
+            omits_pause: false,
+            omits_play: false,
             requests_closed: false,
         }
+    }
+
+    /// Does not tell people of the pause that the room begins in, and of its end. `jam host` ends it, and says so itself.
+    pub fn omit_start(&mut self) {
+        self.omits_pause = !self.json;
+        self.omits_play = !self.json;
     }
 
     /// Whether people are told of every outage, or only of those that last.
@@ -83,6 +95,10 @@ impl Notices {
                 json!({"event": "room", "room": code.as_str(), "name": name, "revision": revision}),
                 format!("in {} ({code})", text::clean(name)),
             )),
+            News::Happened(event) if self.omits_play && matches!(event.kind, EventKind::Played) => {
+                self.omits_play = false;
+                None
+            }
             News::Happened(event) => Some((event_json(event), event_text(event, room))),
             News::Following { node, again } => {
                 let value = json!({"event": "following", "node": node});

@@ -44,6 +44,13 @@ pub(super) async fn notice(options: &Options, kind: &str, text: &str) {
     event(options, kind, text, json!({})).await;
 }
 
+/// Only for people. Programs get the player's events.
+pub(super) async fn remark(options: &Options, text: &str) {
+    if !options.json {
+        print(options, Value::Null, text.to_owned()).await;
+    }
+}
+
 /// A notice with further fields for programs. It is not repeated beside the QR code.
 pub(super) async fn event(options: &Options, kind: &str, text: &str, fields: Value) {
     let mut object = json!({"event": "notice", "kind": kind, "message": text});

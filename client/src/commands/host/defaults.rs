@@ -14,7 +14,7 @@ use super::swap::NEXT;
 use crate::cli::{HostArgs, Options, home_folder, hosts};
 use crate::error::Failure;
 
-pub(super) const FOUNDED: &str = "host";
+pub(super) const FOUNDED: &str = hosts::FOUNDED;
 /// Each one beyond the first takes a recovery of somebody else's party.
 const JOINED_MAX: u32 = 100;
 

@@ -7,7 +7,7 @@ use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::sources_client::SourcesClient;
 use tokio::time::{Instant, sleep};
 
-use super::banner::{event, notice};
+use super::banner::{event, notice, remark};
 use super::defaults;
 use super::folder::Folder;
 use super::party::Party;
@@ -149,10 +149,17 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
             }
         }
         target.cluster.extend(party.user.deadline);
-    } else if view.current().playing || is_paused_by_hand(&view) && !party.folder.state().resumes {
+    } else if view.current().playing {
+        return Ok(true);
+    } else if is_paused_by_hand(&view) && !party.folder.state().resumes {
+        remark(&party.user, "paused; `jam play` starts the music").await;
         return Ok(true);
     }
-    Editor::of(&party.user, target, Output::silent()).play().await.map(|()| true)
+    Editor::of(&party.user, target, Output::silent()).play().await?;
+    if view.room.stopped().is_some() {
+        remark(&party.user, "resumed").await;
+    }
+    Ok(true)
 }
 
 /// The cluster also pauses a room by itself, when nobody listens.

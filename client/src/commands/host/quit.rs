@@ -42,10 +42,16 @@ pub(super) async fn run(local: &Options, args: &HostArgs, folder: &Folder, is_by
     // A party that stops anyway must not keep this machine from starting alone.
     let ends = is_alone || choice == Some(OnQuit::End) || choice.is_none() && !can_go_on;
     // Nobody asked for silence if a service manager restarts the host.
-    if (ends && is_by_hand || choice == Some(OnQuit::End))
-        && !matches!(timeout(STEP_TIMEOUT, pause(local, folder)).await, Ok(Ok(())))
-    {
+    let pauses = ends && is_by_hand || choice == Some(OnQuit::End);
+    let is_paused =
+        pauses && matches!(timeout(STEP_TIMEOUT, pause(local, folder)).await, Ok(Ok(())));
+    if pauses && !is_paused {
         tracing::debug!("could not pause the party");
+    }
+    if ends {
+        let state = if is_paused { "is paused" } else { "stops" };
+        let command = local.host_command(&folder.path);
+        banner::remark(local, &format!("The party {state}. To resume it, run `{command}`.")).await;
     }
     if is_alone {
         return friends::end_party(admin, folder, &now).await;

@@ -103,6 +103,7 @@ pub(super) fn missing(reply: &ShowFailoverReply) -> Option<Vec<String>> {
 pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> Infallible {
     let (mut reported, mut differs_since) = (None, None);
     let mut split = SplitReporter::start();
+    let mut has_had_company = false;
     loop {
         let mut reply = None;
         if let Ok(cluster) = admin.find_for_operator().await {
@@ -110,12 +111,17 @@ pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> 
             reply = show_at(cluster).await.ok();
         }
         let is_alone = reply.as_ref().is_some_and(|it| it.machines.len() == 1);
+        has_had_company |= reply.as_ref().is_some_and(needs_or_has_others);
         if let Some(now) = reply.as_ref().and_then(condition) {
             mark_waiting(admin, folder, matches!(now, Condition::NoQuorum { .. }));
             if reported.as_ref() == Some(&now) {
                 differs_since = None;
             } else if differs_since.get_or_insert_with(Instant::now).elapsed() >= SETTLE_TIME {
-                report(admin, reported.as_ref(), &now, &recover_command(admin, args, folder)).await;
+                // Nobody expects a party on one machine to survive it. Programs are told in any case.
+                if has_had_company || admin.json {
+                    let command = recover_command(admin, args, folder);
+                    report(admin, reported.as_ref(), &now, &command).await;
+                }
                 if matches!(now, Condition::NoQuorum { .. })
                     && let Some(text) = rejoin_hint(folder)
                 {
@@ -126,6 +132,11 @@ pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> 
         }
         sleep(if is_alone && differs_since.is_none() { ALONE_POLL } else { SLOW_POLL }).await;
     }
+}
+
+fn needs_or_has_others(reply: &ShowFailoverReply) -> bool {
+    let mut others = reply.machines.iter().filter(|it| it.node != reply.answered_by);
+    others.any(|it| it.is_running || it.is_voter)
 }
 
 /// The missing machines may be running as a new cluster.

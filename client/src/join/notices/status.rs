@@ -51,8 +51,13 @@ impl Notices {
         let song_text = song.as_ref().map_or_else(|| "a song".to_owned(), text::entry_song);
         self.state = state;
         self.entry = status.entry;
+        if !matches!(state, PlayerState::Joining | PlayerState::Paused) {
+            self.omits_pause = false;
+            self.omits_play = false;
+        }
         let words = match state {
             PlayerState::Joining => return None,
+            PlayerState::Paused if self.omits_pause => return None,
             PlayerState::Playing => format!("playing {song_text}"),
             PlayerState::Paused => "paused".to_owned(),
             PlayerState::Starved => {

@@ -143,3 +143,17 @@ fn a_song_that_is_late_is_not_one_that_is_missing() {
     let missing = notices.of_status(&starved, false, None);
     assert_eq!(missing, ["a song is still downloading; silent until it arrives"]);
 }
+
+#[test]
+fn the_start_of_a_host_is_no_news_to_people() {
+    let status = |state| PlayerStatus { state, ..PlayerStatus::default() };
+    for is_json in [false, true] {
+        let mut notices = Notices::new(is_json);
+        notices.omit_start();
+        for expected in [usize::from(is_json), 1] {
+            assert_eq!(notices.of_status(&status(PlayerState::Paused), true, None).len(), expected);
+            assert_eq!(notices.of(&happened("ann", EventKind::Played), None).len(), expected);
+            assert_eq!(notices.of_status(&status(PlayerState::Playing), true, None).len(), 1);
+        }
+    }
+}

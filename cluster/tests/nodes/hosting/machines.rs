@@ -248,6 +248,9 @@ async fn a_host_who_ends_the_party_at_a_terminal_starts_alone() {
     shows("Press e or l").await;
     keyboard.write_all(b"e").expect("typed");
     assert!(terminal.0.wait().expect("it ends").success());
+    let shown = ann.read("out");
+    assert!(shown.contains("The party is paused. To resume it, run `jam host --data "), "{shown}");
+    assert!(!shown.contains("left the room: "), "{shown}");
     [first, second].into_iter().for_each(Host::crash);
     let _host = ann.silent(&[]).await;
     wait("music", async || (ann.jam(&["status"])["playing"] == true).then_some(())).await;
