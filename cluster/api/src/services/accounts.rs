@@ -9,7 +9,7 @@ use jam_people::{Directory, Requester, names};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{InviteId, TrackId};
 use jam_proto::people::secrets::InviteSecret;
-use jam_proto::people::{Actor, Denial, Invite, Person};
+use jam_proto::people::{Actor, Denial, Invite, Person, Purpose};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::NewInvite;
 use jam_proto::wire::log::v1::people_change::Kind;
@@ -139,9 +139,12 @@ impl Accounts for AccountsService {
     ) -> Reply<wire::ListInvitesReply> {
         let (who, _) = self.take(request)?;
         let state = self.current().await?;
+        // The setup code is refused once there is an operator.
+        let is_claimed = state.people().has_operator();
         let open = state
             .people()
             .invites_of(who.actor())
+            .filter(|(_, invite)| !is_claimed || invite.purpose != Purpose::Claim)
             .filter(|(id, _)| self.directory.is_invite_open(**id));
         let invites = open.map(|(id, invite)| self.describe(&state, *id, invite)).collect();
         Ok(Response::new(wire::ListInvitesReply { invites }))

@@ -22,7 +22,14 @@ async fn the_host_keeps_its_volume_and_stays_silent_after_the_sound_has_moved() 
     let kitchen = crate::jam::Running(kitchen.spawn().expect("it starts"));
     ann.line(|line| line["event"] == "speakers" && line["sounds"] == false).await;
     drop(kitchen);
+    let invites = crate::jam::Ran::of(ann.command().arg("invites")).stdout;
+    assert!(!invites.contains("claim"), "the setup code is void: {invites}");
     assert!(host.shut_down().success());
+    for command in ["status", "speakers", "whoami"] {
+        let refusal = ann.jam(&[command]);
+        let message = text(&refusal["error"]["message"]);
+        assert!(message.starts_with("your party is not running; run `jam host"), "{message}");
+    }
 
     let (mut host, _) = ann.silent(&[]).await;
     ann.line(|line| line["event"] == "speakers" && line["sounds"] == false).await;
