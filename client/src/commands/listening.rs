@@ -35,7 +35,7 @@ pub(super) async fn run(
         ListeningVerb::Volume { change, on } => speakers::volume(options, change, on).await,
         ListeningVerb::Recent { room, limit } => history::recent(options, room, limit).await,
         ListeningVerb::Stats { period, limit } => {
-            history::stats(options, period.unix(), &period.shown_in(), limit).await
+            history::stats(options, period.read(!options.json), limit).await
         }
         ListeningVerb::Friends => history::friends(options).await,
         ListeningVerb::Privacy { setting, value } => {

@@ -1,7 +1,37 @@
 //! Dates and times for people. They are local unless a zone is given.
 
+use std::fmt;
+
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
+
+/// The time that a report covers, and the zone of its dates. 0 leaves an end open.
+pub(crate) struct Period {
+    pub from_unix: i64,
+    /// The first second after it.
+    pub to_unix: i64,
+    pub zone: TimeZone,
+}
+
+/// `From 2026-12-01 00:00 CET to 2026-12-31 23:59 CET (Europe/Berlin)`
+impl fmt::Display for Period {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let first = minute_in(self.from_unix, &self.zone);
+        let last = minute_in(self.to_unix - 1, &self.zone);
+        let name = self.zone.iana_name();
+        match (self.from_unix, self.to_unix) {
+            (0, 0) => {
+                let now = Timestamp::now().to_zoned(self.zone.clone());
+                let name = name.map_or_else(|| now.strftime("%Z").to_string(), str::to_owned);
+                return write!(out, "All time ({name})");
+            }
+            (_, 0) => write!(out, "Since {first}")?,
+            (0, _) => write!(out, "Until {last}")?,
+            _ => write!(out, "From {first} to {last}")?,
+        }
+        name.filter(|name| *name != "UTC").map_or(Ok(()), |name| write!(out, " ({name})"))
+    }
+}
 
 /// The zone of `TZ`, or else of the system.
 pub(crate) fn local() -> TimeZone {

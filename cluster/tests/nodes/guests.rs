@@ -122,7 +122,15 @@ async fn reports_take_a_time_zone_and_leave_out_private_episodes() {
 
     for (words, expected) in [
         ("recent", "2019-12-31 18:00 PST"),
-        ("report plays --from 2020", "2019-12-31 18:00 PST"),
+        ("report plays --from 2019-12-31 --to 2019-12-31", "2019-12-31 18:00 PST"),
+        ("report plays --to 2019", "Until 2019-12-31 23:59 PST\n"),
+        (
+            "stats --from 2019-12 --to 2019",
+            "From 2019-12-01 00:00 PST to 2019-12-31 23:59 PST: 2 plays",
+        ),
+        ("report plays --from 2020 --json", "song-1"),
+        ("report plays --from 2020 --csv", "2020-01-01T02:00:00Z"),
+        ("report plays --from 2020 --pool 100", "Since 2020-01-01 00:00 UTC\n"),
         ("report plays --csv", "2020-01-01T02:00:00Z"),
         ("report plays --csv --to 2019 --time-zone local", "2019-12-31T18:00:00-08:00"),
         ("report plays --time-zone UTC", "2020-01-01 02:00 UTC"),

@@ -142,7 +142,7 @@ pub(crate) enum SpeakersVerb {
 pub(crate) enum ReportVerb {
     /// Print the set list with ISRC, seconds and listeners, or split a sum among rights holders
     #[command(
-        after_help = "Examples:\n  jam report plays \"Friday night\" --from 12h\n  jam report plays --from yesterday --time-zone local\n  jam report plays --from 2026-12-01 --to 2026-12-31 --csv > plays.csv\n  jam report plays --from 2026 --to 2026 --pool 250.00"
+        after_help = "Examples:\n  jam report plays \"Friday night\" --from 12h\n  jam report plays --from yesterday\n  jam report plays --from 2026-12-01 --to 2026-12-31 --csv > plays.csv\n  jam report plays --from 2026 --to 2026 --pool 250.00"
     )]
     Plays(ReportArgs),
 }
@@ -164,28 +164,26 @@ pub(crate) struct ReportArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct PeriodArgs {
-    /// The start, in UTC or --time-zone: 2026, 2026-12, 2026-12-24, 2026-12-24T20:00, today, or a time ago such as 7d
+    /// The start: 2026, 2026-12, 2026-12-24, 2026-12-24T20:00, today, or a time ago such as 7d
     #[arg(long, value_name = "WHEN", value_parser = values::when)]
     from: Option<String>,
     /// The end, in the same forms; that day, month or year is included
     #[arg(long, value_name = "WHEN", value_parser = values::when)]
     to: Option<String>,
-    /// Read and print dates in this zone: a name such as Europe/Berlin, or `local`
+    /// Read and print dates in this zone: a name such as Europe/Berlin, or `local` [default: local, but UTC for --json, --csv and --pool]
     #[arg(long, aliases = ["timezone", "tz"], value_name = "ZONE", value_parser = values::time_zone)]
     pub time_zone: Option<TimeZone>,
 }
 
 impl PeriodArgs {
-    /// In Unix time; 0 leaves an end open.
-    pub fn unix(&self) -> (i64, i64) {
-        let zone = self.time_zone.clone().unwrap_or(TimeZone::UTC);
+    /// Without --time-zone, dates are local if `is_local`, and else UTC, which gives the same result on every machine.
+    pub fn read(&self, is_local: bool) -> dates::Period {
+        let default = || if is_local { dates::local() } else { TimeZone::UTC };
+        let zone = self.time_zone.clone().unwrap_or_else(default);
         let range = |text: &Option<String>| values::range(text.as_deref()?, &zone);
-        (range(&self.from).map_or(0, |from| from.start), range(&self.to).map_or(0, |to| to.end))
-    }
-
-    /// The zone of times in text.
-    pub fn shown_in(&self) -> TimeZone {
-        self.time_zone.clone().unwrap_or_else(dates::local)
+        let from_unix = range(&self.from).map_or(0, |from| from.start);
+        let to_unix = range(&self.to).map_or(0, |to| to.end);
+        dates::Period { from_unix, to_unix, zone }
     }
 }
 

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{self as wire, Row};
-use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
 use crate::cli::Options;
@@ -59,23 +58,16 @@ pub(super) const NO_PLAYS: &str = "there are no plays; a song counts once it was
 
 pub(super) async fn stats(
     options: &Options,
-    (from_unix, to_unix): (i64, i64),
-    zone: &TimeZone,
+    period: dates::Period,
     limit: u32,
 ) -> Result<(), Failure> {
+    let dates::Period { from_unix, to_unix, .. } = period;
     let asked = wire::PlayStatsRequest { from_unix, to_unix, limit, user: options.user()? };
     let (mut cluster, output) = (options.find().await?, options.output());
     let stats = cluster
         .ask("the statistics", async |node, _| node.plays().stats(asked.clone()).await)
         .await?;
     let count = |plays: u64| text::count(plays as usize, "play");
-    let minute = |unix| dates::minute_in(unix, zone);
-    let period = match (from_unix, to_unix) {
-        (0, 0) => "All time".to_owned(),
-        (from, 0) => format!("Since {}", minute(from)),
-        (0, to) => format!("Until {}", minute(to)),
-        (from, to) => format!("From {} to {}", minute(from), minute(to)),
-    };
     if stats.plays == 0 {
         output.remark(&format!("{period}: {NO_PLAYS}"));
     } else if !output.is_json() {

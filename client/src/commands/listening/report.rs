@@ -28,20 +28,25 @@ const SHARE_COLUMNS: [&str; 3] = ["holder", "plays", "amount"];
 const FORMULA_MARKS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
 pub(super) async fn plays(options: &Options, args: ReportArgs) -> Result<(), Failure> {
-    let ((from_unix, to_unix), output) = (args.period.unix(), options.output());
+    let output = options.output();
+    let period = args.period.read(!output.is_json() && !args.csv && args.pool.is_none());
     let (mut cluster, room) = connect(options, args.room).await?;
     let asked = wire::PlayReportRequest {
         room,
-        from_unix,
-        to_unix,
+        from_unix: period.from_unix,
+        to_unix: period.to_unix,
         pool_cents: args.pool,
         user: options.user()?,
     };
     let wire::PlayReport { lines, shares, months } =
         cluster.ask("the report", async |node, _| node.plays().report(asked.clone()).await).await?;
-    let shown_in = args.period.shown_in();
+    if args.csv {
+        output.remark(&period.to_string());
+    } else if !output.is_json() {
+        output.line(period.to_string());
+    }
     let line_cells = |line| line_cells(line, args.period.time_zone.as_ref());
-    let table_cells = |line: &PlayLine| table_cells(line, &shown_in);
+    let table_cells = |line: &PlayLine| table_cells(line, &period.zone);
     match (args.csv, args.pool) {
         (true, None) => output.line(to_csv(&LINE_COLUMNS, lines.iter().map(line_cells))?),
         (true, Some(_)) => output.line(to_csv(&SHARE_COLUMNS, shares.iter().map(share_cells))?),

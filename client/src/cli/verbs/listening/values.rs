@@ -58,7 +58,7 @@ pub(super) fn time_zone(text: &str) -> Result<TimeZone, String> {
 /// Validates a date. Its meaning depends on another flag, so [`range`] reads it later.
 pub(super) fn when(text: &str) -> Result<String, String> {
     range(text, &TimeZone::UTC).map(|_| text.to_owned()).ok_or_else(|| {
-        "must be a date from 1970 on, such as 2026-12-24, 2026-12 or 2026-12-24T20:00 (UTC), or a time ago, such as 7d".into()
+        "must be a date from 1970 on, such as 2026-12-24, 2026-12 or 2026-12-24T20:00, or a time ago, such as 7d".into()
     })
 }
 
@@ -149,6 +149,21 @@ mod tests {
                 Some(utc(from)..utc(from) + secs),
                 "{text}"
             );
+        }
+    }
+
+    #[test]
+    fn a_day_is_whole_where_the_clocks_change_at_midnight() {
+        let havana = TimeZone::posix("CST5CDT,M3.2.0/0,M11.1.0/1").expect("a zone");
+        let utc = |text| date(text).expect("a date").start;
+        for (text, now, from, hours) in [
+            ("2026-03-08", "2027", "2026-03-08T05:00", 23),
+            ("2026-11-01", "2027", "2026-11-01T04:00", 25),
+            ("today", "2026-11-02T04:30", "2026-11-01T04:00", 25),
+            ("yesterday", "2026-03-09T04:30", "2026-03-08T05:00", 23),
+        ] {
+            let day = utc(from)..utc(from) + hours * 3600;
+            assert_eq!(when_in(text, utc(now), &havana), Some(day), "{text}");
         }
     }
 

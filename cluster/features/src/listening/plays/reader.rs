@@ -17,6 +17,10 @@ use jam_proto::wire::v1::{self as wire, Row};
 use crate::library::rows;
 
 const LIMIT_MAX: u32 = 500;
+/// No time zone is further from UTC.
+const OFFSET_SECS_MAX: i64 = 14 * 3600;
+/// February, less a change of the clocks.
+const MONTH_SECS_MIN: i64 = 27 * 24 * 3600;
 
 /// A play and its room.
 pub(super) type Heard<'a> = (&'a RoomCode, Play);
@@ -139,6 +143,14 @@ pub(super) fn period(from_unix: i64, to_unix: i64) -> Result<Range<i64>, ApiErro
     let period = from_unix..if to_unix == 0 { i64::MAX } else { to_unix };
     let wrong = || ApiError::Invalid("the period ends before it begins; swap its two ends".into());
     Some(period).filter(|period| !period.is_empty()).ok_or_else(wrong)
+}
+
+/// Monthly counts are by UTC, so a local month or year touches a neighboring month for some hours. That one is left out.
+pub(super) fn is_in(period: &Range<i64>, play: &Play) -> bool {
+    if play.month().is_none() || period.end.saturating_sub(period.start) < MONTH_SECS_MIN {
+        return play.is_within(period);
+    }
+    play.is_within(&(period.start + OFFSET_SECS_MAX..period.end - OFFSET_SECS_MAX))
 }
 
 /// The months that are there only as counts.

@@ -12,7 +12,7 @@ use jam_proto::rules::Role;
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::v1::{self as wire, PlayReport, PoolShare};
 
-use super::reader::{Heard, Reader, months, period, room_id};
+use super::reader::{Heard, Reader, is_in, months, period, room_id};
 
 const LINES_MAX: usize = 100_000;
 const EXPORT_PAGE: usize = 10_000;
@@ -22,7 +22,7 @@ impl Reader {
         let (period, codes) =
             (period(asked.from_unix, asked.to_unix)?, self.reported(&asked.room)?);
         let all = codes.iter().flat_map(|code| self.in_room(code));
-        let mut heard: Vec<_> = all.filter(|(_, play)| play.is_within(&period)).collect();
+        let mut heard: Vec<_> = all.filter(|(_, play)| is_in(&period, play)).collect();
         heard.retain(|(_, play)| !self.is_private_episode(play.item));
         let mut report = PlayReport { months: months(&heard), ..PlayReport::default() };
         if let Some(cents) = asked.pool_cents {
@@ -106,7 +106,7 @@ impl Reader {
             room: room_id(code),
             room_name: self.room_name(code),
             entry: play.entry,
-            id: play.item.to_string(),
+            id: self.state.library().item(play.item).map_or(play.item, |it| it.id).to_string(),
             title,
             artist,
             album,

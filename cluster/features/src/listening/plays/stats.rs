@@ -7,13 +7,13 @@ use jam_engine::error::api_error::ApiError;
 use jam_proto::library::ItemId;
 use jam_proto::wire::v1::{self as wire, Link, Row, TopRow};
 
-use super::reader::{Reader, limit, months, period};
+use super::reader::{Reader, is_in, limit, months, period};
 
 impl Reader {
     pub fn stats(&self, asked: &wire::PlayStatsRequest) -> Result<wire::PlayStats, ApiError> {
         let period = period(asked.from_unix, asked.to_unix)?;
         let heard: Vec<_> =
-            self.own().filter(|(_, it)| it.counts() && it.is_within(&period)).collect();
+            self.own().filter(|(_, it)| it.counts() && is_in(&period, it)).collect();
         let mut sums = BTreeMap::<ItemId, (u64, u64)>::new();
         let mut shown = BTreeMap::<u32, ItemId>::new();
         for (_, play) in &heard {
