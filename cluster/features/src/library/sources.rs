@@ -5,6 +5,7 @@
 //! Every access to a folder goes through `root`, so a hung mount holds only a few threads of its own.
 //! Songs follow their files out of a `dropped` source (`arrivals`, `doubles`), and `compare` checks the copies of changed files.
 //! A scan leaves out the files that are being written (`writing`), and songs wait for files that can't be read (`unreachable`).
+//! Uploads of the songs of a folder merge into those songs (`uploads`).
 //! A source may also be a Subsonic server (`remote`).
 
 mod arrivals;
@@ -33,6 +34,7 @@ mod scan;
 mod stamp;
 mod status;
 mod unreachable;
+mod uploads;
 mod walk;
 mod writing;
 
@@ -52,6 +54,7 @@ pub use self::folder::MusicFolder;
 pub use self::lyrics::to_wire as lyrics_to_wire;
 pub use self::monitor::MarkSourcesOffline;
 pub use self::relay::Sound;
+pub(super) use self::stamp::has_size_and_times;
 pub use self::status::summarize;
 use super::changes::Changes;
 
@@ -105,6 +108,7 @@ impl Sources {
             self.monitor(folder),
             scan::run(self, folder),
             Box::pin(self.compare_copies(folder)),
+            Box::pin(self.merge_uploads(folder)),
             Box::pin(unreachable::retry(folder)),
             folder.schedule()
         );

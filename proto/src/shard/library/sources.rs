@@ -1,5 +1,6 @@
 //! Sources, their settings, and the batches of their scans.
 
+mod duplicates;
 mod files;
 mod folders;
 

@@ -6,7 +6,7 @@ use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId};
 use crate::library::{ITEMS_MAX, ItemId, PlaylistId};
-use crate::playlists::{BATCH_MAX, ENTRIES_MAX, OWN_ENTRIES_MAX, Playlist, User};
+use crate::playlists::{BATCH_MAX, ENTRIES_MAX, Entry, OWN_ENTRIES_MAX, Playlist, User};
 use crate::shard::Shard;
 use crate::shard::uses::count_down;
 use crate::wire::log::v1 as log;
@@ -141,6 +141,25 @@ impl Shard {
         let owner = list.owner.clone();
         removed.iter().for_each(|entry| self.discount_entry(id, &owner, entry.item));
         removed.len() as u64
+    }
+
+    /// Makes the entries that name an upload name a song instead. They keep their numbers and positions. Likes are left alone.
+    pub(in crate::shard) fn redirect_entries(&mut self, song: ItemId, upload: ItemId) {
+        let all = (upload, PlaylistId(0))..=(upload, PlaylistId(u64::MAX));
+        let naming = self.playlists.uploads.range(all);
+        let lists = naming.filter_map(|((_, id), _)| self.playlists.lists.get(id));
+        let lists: Vec<_> = lists.filter(|list| !list.is_likes).cloned().collect();
+        for old in lists {
+            self.playlists.revision += 1;
+            for entry in old.entries.iter().filter(|entry| entry.item == upload) {
+                let next = old.entries.starting_with(entry.id).nth(1).map_or(0, |it| it.id);
+                let entries = &mut self.playlists.list_mut(old.id).entries;
+                entries.remove(entry.id);
+                entries.insert(Entry { item: song, ..*entry }, next);
+                self.count_entry(old.id, &old.owner, song);
+                self.discount_entry(old.id, &old.owner, upload);
+            }
+        }
     }
 
     /// Counts an entry towards the limits, and keeps its song.

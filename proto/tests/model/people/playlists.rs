@@ -1,5 +1,6 @@
 //! Playlists, likes and follows in the replicated state.
 
+mod duplicates;
 mod inbox;
 mod ratings;
 mod steps;

@@ -15,8 +15,12 @@ pub(super) fn of(stat: &Stat, companions: u32) -> u64 {
 }
 
 pub(super) fn with_path(path: &Path, stat: &Stat) -> u64 {
-    let [modified, changed] = [stat.modified_ns, stat.changed_ns].map(i64::to_le_bytes);
-    hash(&[path.as_os_str().as_encoded_bytes(), &stat.len.to_le_bytes(), &modified, &changed])
+    hash_metadata(path, stat.len, [stat.modified_ns, stat.changed_ns])
+}
+
+fn hash_metadata(path: &Path, bytes: u64, times_ns: [i64; 2]) -> u64 {
+    let [modified, changed] = times_ns.map(i64::to_le_bytes);
+    hash(&[path.as_os_str().as_encoded_bytes(), &bytes.to_le_bytes(), &modified, &changed])
 }
 
 pub(super) fn companions(file: &ItemFile) -> u32 {
@@ -25,7 +29,12 @@ pub(super) fn companions(file: &ItemFile) -> u32 {
 
 /// Whether the file itself is as it was indexed.
 pub(super) fn is_current(file: &ItemFile, stat: &Stat) -> bool {
-    file.bytes == stat.len && file.stamp == of(stat, companions(file))
+    has_size_and_times(file, stat.len, [stat.modified_ns, stat.changed_ns])
+}
+
+/// `times_ns` are the mtime and the ctime.
+pub fn has_size_and_times(file: &ItemFile, bytes: u64, times_ns: [i64; 2]) -> bool {
+    file.bytes == bytes && file.stamp as u32 == hash_metadata(Path::new(""), bytes, times_ns) as u32
 }
 
 /// A path as the catalog stores it.

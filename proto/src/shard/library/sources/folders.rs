@@ -39,6 +39,7 @@ impl Shard {
                 Ok(Answer::default())
             }
             Kind::VerifyCopy(verified) => self.verify_copy(verified, times),
+            Kind::MergeUpload(merge) => self.merge_upload(merge),
             Kind::SetUnreachable(set) => {
                 let (source, _) = self.expect_source(set.source)?;
                 for id in set.items.iter().copied().map(ItemId) {

@@ -1,0 +1,238 @@
+//! Merges uploads into the songs of a folder that they duplicate.
+//!
+//! Titles and sizes only pick the files that are worth reading. If one has the sound of the upload, the upload's track becomes the copy
+//! of that song, and the upload's item becomes an alias of it.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::task::poll;
+use jam_media::title_from_file_name;
+use jam_proto::error_code::ErrorKind;
+use jam_proto::ids::TrackId;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::{Item, ItemId, SourceId};
+use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::folder_change::Kind;
+use jam_proto::wire::log::v1::{ItemDetails, MergeUpload, SetCopy, VerifiedCopy};
+use jam_search::fold;
+use tokio::time::{Instant, sleep};
+
+use super::Sources;
+use super::batch::folder_change;
+use super::folder::Folder;
+use super::monitor::INTERVAL;
+use crate::library::rows;
+
+/// A scan takes the length from a header, which may only estimate it.
+const LENGTH_TOLERANCE_MS: u64 = 2000;
+/// Files that are read for one upload. Songs of one length may all have one size.
+const CANDIDATES_MAX: usize = 4;
+/// A search looks at every item, so the next one waits this many times as long.
+const REST_FACTOR: u32 = 20;
+
+/// An upload that is not shared. It gets an item when it is played or liked, and that outlasts its track.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct UploadId {
+    item: Option<ItemId>,
+    track: Option<TrackId>,
+}
+
+/// An upload, with folded tags.
+struct Upload {
+    id: UploadId,
+    title: String,
+    artist: String,
+    album: String,
+    length_ms: u64,
+    /// 0 without a track.
+    bytes: u64,
+    /// The likeliest first.
+    candidates: Vec<(Fit, Arc<Item>)>,
+}
+
+/// What a song has in common with an upload, the strongest evidence first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Fit {
+    has_track: bool,
+    has_title: bool,
+    has_size: bool,
+    has_artist_and_album: bool,
+}
+
+impl Sources {
+    /// Examines each upload once, and again after each change of the folder.
+    pub(super) async fn merge_uploads(&self, folder: &Folder) {
+        let mut examined = BTreeSet::new();
+        let mut catalog = None;
+        let mut searched_at = None;
+        loop {
+            poll::pause(INTERVAL).await;
+            let Some(source) = scanned_source(folder) else { continue };
+            let state = self.changes.group.read(Shard::clone);
+            if state.level() < FeatureLevel::CONTROLS || searched_at == Some(state.last_stamp()) {
+                continue;
+            }
+            searched_at = Some(state.last_stamp());
+            let version = state.library().source(source).map(|it| (source, it.batches));
+            if catalog != version {
+                catalog = version;
+                examined.clear();
+            }
+            let began = Instant::now();
+            let known = examined.clone();
+            let found = self.changes.compute(move || find(&state, source, &known)).await;
+            let rest = began.elapsed() * REST_FACTOR;
+            for upload in found.unwrap_or_default() {
+                let merged = self.merge_upload(folder, &upload).await;
+                if let Err(error) = &merged {
+                    tracing::debug!(%error, "did not merge an upload into its song");
+                }
+                if merged.err().is_none_or(|error| error.kind() == ErrorKind::Refused) {
+                    examined.insert(upload.id);
+                }
+            }
+            sleep(rest).await;
+        }
+    }
+
+    async fn merge_upload(&self, folder: &Folder, upload: &Upload) -> Result<(), ApiError> {
+        let Some(song) = self.original_of(folder, upload).await else { return Ok(()) };
+        let file_version = song.details().file_version();
+        let lacks_copy =
+            |state: &Shard| state.library().item(song.id).is_some_and(|item| item.track.is_none());
+        if let Some(track) = upload.id.track
+            && self.changes.group.read(lacks_copy)
+        {
+            let fingerprint = song.details().fingerprint();
+            let copy = Some(SetCopy { item: song.id.0, track: track.to_wire(), fingerprint });
+            let verified = Kind::VerifyCopy(VerifiedCopy { copy, file_version });
+            self.changes.commit(folder_change(None, verified)).await?;
+        }
+        if let Some(item) = upload.id.item {
+            let merge = MergeUpload { upload: item.0, song: song.id.0, file_version };
+            self.changes.commit(folder_change(None, Kind::MergeUpload(merge))).await?;
+        }
+        Ok(())
+    }
+
+    async fn original_of<'a>(&self, folder: &Folder, upload: &'a Upload) -> Option<&'a Item> {
+        let Some(track) = upload.id.track else {
+            // No sound is left to compare or to lose, so tags that name one song are enough.
+            let mut named = upload.candidates.iter().filter(|it| it.0.has_artist_and_album);
+            return named.next().filter(|_| named.next().is_none()).map(|it| &*it.1);
+        };
+        for (fit, song) in &upload.candidates {
+            if fit.has_track {
+                return Some(&**song);
+            }
+            if let Ok(file) = self.prepare_copy(folder, song.details(), Default::default()).await
+                && self.sounds_like(&file, track).await
+            {
+                return Some(&**song);
+            }
+        }
+        None
+    }
+}
+
+impl Upload {
+    fn new(state: &Shard, id: UploadId) -> Option<Self> {
+        let track = id.track.and_then(|track| Some((track, state.track(&track)?)));
+        let row = match track {
+            Some((id, track)) => rows::track(id, track),
+            None => rows::song(state, state.library().item(id.item?)?),
+        };
+        Some(Self {
+            id,
+            title: fold(&row.title),
+            artist: fold(&row.artist),
+            album: fold(&row.album),
+            length_ms: row.length_ms,
+            bytes: track.map_or(0, |(_, track)| track.bytes),
+            candidates: Vec::new(),
+        })
+    }
+
+    /// `titles` are those that an upload of the song's file may have. `None`: the song is another one.
+    fn fit(&self, song: &Item, details: &ItemDetails, titles: &[String]) -> Option<Fit> {
+        let has_length = self.length_ms.abs_diff(details.length_ms.into()) <= LENGTH_TOLERANCE_MS;
+        let fit = Fit {
+            has_track: self.id.track.is_some() && self.id.track == song.current_track(),
+            has_title: has_length && titles.contains(&self.title),
+            has_size: details.file.as_ref().is_some_and(|file| file.bytes == self.bytes),
+            has_artist_and_album: !self.artist.is_empty()
+                && self.artist == fold(&details.artist)
+                && self.album == fold(&details.album),
+        };
+        (fit.has_track || fit.has_title || fit.has_size).then_some(fit)
+    }
+}
+
+/// The folder's source, unless it is offline or a scan is due.
+fn scanned_source(folder: &Folder) -> Option<SourceId> {
+    let state = folder.state.borrow();
+    state.active.filter(|_| state.answered >= state.requested)
+}
+
+/// The uploads that are not `known`, each with the songs of a source that it may duplicate.
+fn find(state: &Shard, source: SourceId, known: &BTreeSet<UploadId>) -> Vec<Upload> {
+    let new = unshared(state).into_iter().filter(|id| !known.contains(id));
+    let mut uploads: Vec<Upload> = new.filter_map(|id| Upload::new(state, id)).collect();
+    if uploads.is_empty() {
+        return uploads;
+    }
+    let mut by_title = BTreeMap::<String, Vec<usize>>::new();
+    let mut by_size = BTreeMap::<u64, Vec<usize>>::new();
+    for (index, upload) in uploads.iter().enumerate() {
+        by_title.entry(upload.title.clone()).or_default().push(index);
+        by_size.entry(upload.bytes).or_default().push(index);
+    }
+    let songs = state.library().items().filter(|item| item.source == Some(source));
+    for song in songs.filter(|item| !item.is_hidden && !item.is_missing) {
+        let details = song.details();
+        let Some(file) = &details.file else { continue };
+        let file_title = title_from_file_name(&String::from_utf8_lossy(&file.path));
+        let titles = [fold(&details.title), fold(&file_title)];
+        let lists = titles.iter().filter_map(|title| by_title.get(title));
+        let similar: BTreeSet<usize> =
+            lists.chain(by_size.get(&file.bytes)).flatten().copied().collect();
+        for index in similar {
+            let upload = &mut uploads[index];
+            let Some(fit) = upload.fit(song, &details, &titles) else { continue };
+            upload.candidates.push((fit, song.clone()));
+            upload.candidates.sort_by_key(|(fit, _)| Reverse(*fit));
+            upload.candidates.truncate(CANDIDATES_MAX);
+        }
+    }
+    for upload in &mut uploads {
+        let Some(track) = upload.id.track else { continue };
+        upload.candidates.retain(|(_, song)| is_seen_by_uploaders(state, track, song));
+    }
+    uploads
+}
+
+/// Leaves out tracks that no search finds any more, and those that are also shared or an episode.
+fn unshared(state: &Shard) -> Vec<UploadId> {
+    let library = state.library();
+    let is_plain =
+        |item: &Item| item.source.is_none() && item.is_hidden && !library.is_spoken(item.id);
+    let is_unshared =
+        |track: TrackId| library.items_of(track).all(|it| it.source.is_some() || is_plain(it));
+    let items = library.items().filter(|it| is_plain(it) && it.track.is_none_or(is_unshared));
+    let items = items.map(|item| UploadId { item: Some(item.id), track: item.track });
+    let unused: BTreeSet<TrackId> = state.unused_before(SharedTime(i64::MAX)).collect();
+    let tracks = state.tracks().map(|(id, _)| *id);
+    let tracks = tracks.filter(|id| library.items_of(*id).next().is_none());
+    let tracks = tracks.filter(|id| !unused.contains(id) || state.people().is_uploaded(*id));
+    items.chain(tracks.map(|id| UploadId { item: None, track: Some(id) })).collect()
+}
+
+/// Somebody who may not see the song keeps their upload as it is.
+fn is_seen_by_uploaders(state: &Shard, track: TrackId, song: &Item) -> bool {
+    let mut uploaders = state.people().iter().filter(|person| person.uploads.contains(&track));
+    uploaders.all(|person| state.viewer(Some(person.id), false, None).sees(song))
+}

@@ -1,0 +1,55 @@
+//! Merges the item of an upload into the song of a music folder that it duplicates.
+
+use crate::command::Rejection;
+use crate::error_code::ErrorCode;
+use crate::ids::PersonId;
+use crate::library::{Item, ItemId};
+use crate::people::Kind;
+use crate::shard::Shard;
+use crate::shard::answers::Answer;
+use crate::wire::log::v1 as log;
+
+impl Shard {
+    /// The song keeps its id, its tags and its restrictions. Plays reach it through the alias.
+    pub(super) fn merge_upload(&mut self, merge: &log::MergeUpload) -> Result<Answer, Rejection> {
+        let item = |id: ItemId| self.library.item(id).ok_or_else(|| Rejection::item_unknown(&id));
+        let upload = item(ItemId(merge.upload))?;
+        let song = item(ItemId(merge.song))?;
+        let is_current = song.details().file_version() == merge.file_version;
+        if !is_current || !self.can_replace(song, upload) {
+            let message = format!("{} can't replace the upload {}", song.id, upload.id);
+            return Err(Rejection::other(ErrorCode::Invalid, message));
+        }
+        let keep = song.id;
+        let drop = upload.id;
+        self.redirect_entries(keep, drop);
+        self.merge_likes(keep, drop);
+        self.delete_item(drop);
+        self.library.item_aliases.insert(drop, keep);
+        self.library.positions.merge(keep, drop);
+        Ok(Answer::default())
+    }
+
+    /// A shared upload or an episode is meant to outlast any folder, so it stays.
+    fn can_replace(&self, song: &Item, upload: &Item) -> bool {
+        let is_plain = upload.source.is_none()
+            && upload.is_hidden
+            && upload.regions.is_empty()
+            && !self.library.is_spoken(upload.id);
+        let is_listed = song.source.is_some() && !song.is_hidden && !song.is_missing;
+        let has_copy = song.current_track().is_some_and(|track| !self.is_lost(&track));
+        let holds = self.library.holds.range((upload.id, None)..).map(|(key, _)| *key);
+        let mut holds = holds.take_while(|(item, _)| *item == upload.id);
+        is_plain
+            && is_listed
+            && (has_copy || upload.track.is_none())
+            && holds.all(|(_, holder)| self.keeps_access(holder, song))
+    }
+
+    /// Whether somebody whose playlists or likes name the upload can play the song instead. Guests get theirs from rooms.
+    fn keeps_access(&self, holder: Option<PersonId>, song: &Item) -> bool {
+        let person = holder.and_then(|id| self.people.get(id));
+        person.is_some_and(|it| it.kind == Kind::Guest)
+            || self.viewer(holder, false, None).sees(song)
+    }
+}
