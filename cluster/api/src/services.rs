@@ -22,6 +22,7 @@ pub mod large;
 mod level;
 pub mod library;
 mod listeners;
+mod locations;
 mod lost;
 mod lyrics;
 mod members;

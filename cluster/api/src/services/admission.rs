@@ -6,7 +6,7 @@ mod download;
 mod entrance;
 mod exposure;
 mod rules;
-mod token;
+pub(super) mod token;
 
 use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};

@@ -21,12 +21,14 @@ use jam_proto::wire::log::v1 as log;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::v1::library_server::Library;
 use jam_proto::wire::v1::{
-    ChangeRoomRequest, ConfigureLibraryReply, ConfigureLibraryRequest, KeepRequest, QueueReply,
-    QueueRequest, RemoveItemsReply, RemoveItemsRequest, RestrictedSource, RoomCursor, RoomLibrary,
-    Row, ShowRoomRequest,
+    ChangeRoomRequest, ConfigureLibraryReply, ConfigureLibraryRequest, KeepRequest, LocateReply,
+    LocateRequest, PrepareReply, PrepareRequest, QueueReply, QueueRequest, RemoveItemsReply,
+    RemoveItemsRequest, RestrictedSource, RoomCursor, RoomLibrary, Row, ShowRoomRequest,
 };
 use jam_songs::blobs::Blobs;
 use tonic::{Request, Response, Status};
+
+use super::locations;
 
 /// Songs that one request removes. Their ids fit into one operation.
 const REMOVED_MAX: usize = 10_000;
@@ -43,6 +45,24 @@ impl Library for LibraryService {
     async fn queue(&self, request: Request<QueueRequest>) -> Result<Response<QueueReply>, Status> {
         let who = Requester::of(request.extensions());
         Ok(Response::new(self.queueing.queue(&who, request.into_inner()).await?))
+    }
+
+    async fn prepare(
+        &self,
+        request: Request<PrepareRequest>,
+    ) -> Result<Response<PrepareReply>, Status> {
+        let who = Requester::of(request.extensions());
+        Ok(Response::new(self.queueing.prepare(&who, request.into_inner()).await?))
+    }
+
+    async fn locate(
+        &self,
+        request: Request<LocateRequest>,
+    ) -> Result<Response<LocateReply>, Status> {
+        let who = Requester::of(request.extensions());
+        let headers = request.metadata().clone().into_headers();
+        let ids = request.into_inner().ids;
+        Ok(Response::new(locations::locate(self.changes(), &who, &headers, &ids).await?))
     }
 
     async fn show_room(

@@ -215,6 +215,18 @@ impl wire::playlists_server::Playlists for PlaylistService {
         .await
     }
 
+    async fn identify_files(
+        &self,
+        request: Request<wire::IdentifyFilesRequest>,
+    ) -> Reply<wire::IdentifyFilesReply> {
+        let turn = self.importing.clone().lock_owned().await;
+        let request = request.map(|asked| (asked, turn));
+        self.read(String::new(), request, |reader, (asked, mut index)| {
+            identify::identify_files(reader, &mut index, asked)
+        })
+        .await
+    }
+
     async fn like(&self, request: Request<wire::LikeRequest>) -> Reply<wire::LikeReply> {
         let (answer, _) = self
             .commit(Requester::of(request.extensions()), Box::new(request.into_inner()))

@@ -1,5 +1,6 @@
 //! Queues a song, or the first of many. The song is on a majority of the nodes before its entry is proposed.
 
+mod prepare;
 mod several;
 mod waiting;
 

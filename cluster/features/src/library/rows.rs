@@ -54,7 +54,7 @@ pub fn song(state: &Shard, item: &Item) -> Row {
 }
 
 /// Where a song's file is within its source. Empty for an upload, and for a guest.
-pub(crate) fn path(state: &Shard, viewer: &Viewer, item: &Item) -> String {
+pub fn path(state: &Shard, viewer: &Viewer, item: &Item) -> String {
     let person = viewer.person().and_then(|id| state.people().get(id));
     let file = item.details().file.filter(|_| person.is_none_or(|it| it.kind != Kind::Guest));
     file.map(|file| String::from_utf8_lossy(&file.path).into_owned()).unwrap_or_default()

@@ -10,6 +10,7 @@ use jam_people::tokens::{self, LastToken};
 use jam_people::{Directory, Requester};
 use jam_proto::error_code::METADATA_KEY;
 use jam_proto::ids::TrackId;
+use jam_proto::library::Selection;
 use jam_proto::people::rights::{Need, Principal};
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 use jam_proto::people::{Denial, Kind};
@@ -48,11 +49,11 @@ impl Pass {
             let secs_left = people.check_address(token.as_bytes(), track)?;
             return Ok(Self::Address { track, secs_left });
         }
-        if let Some(song) = request.uri().path().strip_prefix("/web/sound/")
-            && let Some(query) = request.uri().query()
+        if let Some(query) = request.uri().query()
             && let Some(ticket) = query.split('&').find_map(|pair| pair.strip_prefix("ticket="))
+            && let Some(song) = song_at(request.uri().path())
         {
-            return people?.song_listener(ticket, song).map(Self::Own);
+            return people?.song_listener(ticket, &song).map(Self::Own);
         }
         let Some(header) = presented(request.headers()) else { return Ok(Self::Shared) };
         if let (Ok(people), Some(known)) = (&people, last.recall(header))
@@ -157,6 +158,14 @@ async fn operate<F: Future<Output = Response>>(
     let outcome = error.and_then(|code| code.to_str().ok()).unwrap_or("ok").to_owned();
     people.audit.write(&record, &outcome).await;
     Ok(response)
+}
+
+/// The id that a ticket must name to open a path.
+fn song_at(path: &str) -> Option<String> {
+    if let Some(song) = path.strip_prefix("/web/sound/") {
+        return Some(song.to_owned());
+    }
+    Some(Selection::Track(parse_track(path.strip_prefix("/audio/")?)?).to_string())
 }
 
 /// The track that a request over plain HTTP asks for. A name in another spelling, which the router would decode, is none.

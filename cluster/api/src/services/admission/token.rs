@@ -35,12 +35,12 @@ impl Token {
 }
 
 /// The token in a header, of whatever kind.
-pub(super) fn bearer(header: &HeaderValue) -> Option<&[u8]> {
+pub fn bearer(header: &HeaderValue) -> Option<&[u8]> {
     header.as_bytes().strip_prefix(b"Bearer ")
 }
 
 /// The header in which a request presents its token.
-pub(super) fn presented(headers: &HeaderMap) -> Option<&HeaderValue> {
+pub fn presented(headers: &HeaderMap) -> Option<&HeaderValue> {
     headers.get(header::AUTHORIZATION).or_else(|| headers.get(TOKEN_HEADER))
 }
 

@@ -1,6 +1,7 @@
 //! Finds the songs of an imported list. A wrong song is worse than a reported gap, so unlike search this allows no typos.
 
 mod clues;
+mod files;
 mod index;
 mod names;
 
@@ -11,6 +12,7 @@ use jam_proto::library::{ItemId, Selection};
 use jam_proto::wire::v1::{IdentifyReply, IdentifyRequest, ListedSong};
 
 use self::clues::{Clues, Fit};
+pub(super) use self::files::identify_files;
 pub(crate) use self::index::KeyIndex;
 use super::reader::{Reader, expect_one_page};
 
@@ -71,7 +73,7 @@ fn best_encoding(Reader { state, viewer, .. }: &Reader, id: ItemId) -> ItemId {
 
 /// Jam's own exports name an upload by its address on a node.
 fn exported_track(reader: &Reader, location: &str) -> Option<String> {
-    let id = format!("track-{}", location.rsplit_once("/audio/")?.1);
+    let id = format!("track-{}", location.split('?').next()?.rsplit_once("/audio/")?.1);
     let Selection::Track(track) = Selection::parse(&id)? else { return None };
     let may_hear = reader.user.id().is_none_or(|person| reader.state.may_hear(person, &track));
     (may_hear && reader.state.track(&track).is_some()).then_some(id)

@@ -233,6 +233,11 @@ pub(super) fn keys_of(item: &ItemDetails) -> Vec<String> {
         .collect()
 }
 
+/// The key among [`keys_of`] for a file's name and its folder, or for the name of a file at the top of its source.
+pub(super) fn location_key(location: &str) -> String {
+    path_key(&components(location), 2)
+}
+
 /// Of so many components at the end of a path. Empty without a path.
 fn path_key(path: &[String], count: usize) -> String {
     if path.is_empty() {
