@@ -1,6 +1,8 @@
 //! `jam add`: songs to the cluster, and into a room's queue.
 
 mod album;
+mod copies;
+mod queued;
 mod wildcards;
 mod words;
 
@@ -8,6 +10,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use jam_proto::command::Command;
+use jam_proto::convert::cut_tag;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, TrackId};
 use jam_proto::library::ItemId;
@@ -16,15 +19,16 @@ use jam_proto::loudness::Gain;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::command::Kind;
 use rand::seq::SliceRandom;
-use serde_json::json;
 
 use self::album::{Albums, Survey};
+use self::queued::{Queued, QueuedTrack};
 pub(super) use self::words::{Meaning, search_advice};
 use super::View;
 use super::dry_run;
 use super::edit::claim;
 use super::export::item_at;
 use super::file_failures::{ends_all, tell_failed, tell_skipped};
+use super::hosted::{self, Hosted};
 use super::library::room;
 use super::once::RequestId;
 use super::order::show::tell_wait;
@@ -46,7 +50,7 @@ struct Ready<'a> {
     place: usize,
     path: &'a Path,
     id: TrackId,
-    /// `None`: a list names it by its address on a node.
+    /// `None`: it is a song of the library, or a list names it by its address on a node.
     file: Option<Prepared>,
     uploaded: Uploaded,
     /// What a list calls it.
@@ -108,7 +112,7 @@ async fn add_files(
     args: &AddItems,
     output: Output,
 ) -> Result<(), Failure> {
-    let plan = Plan::of(files)?;
+    let mut plan = Plan::of(files)?;
     tell_skipped(options, &plan, output);
     if plan.files.len() > QUEUE_ENTRIES_MAX {
         let message = format!(
@@ -121,8 +125,9 @@ async fn add_files(
     target.cluster.extend(options.deadline);
     // Whoever mistyped the room shall hear it before an album is uploaded.
     let albums = Albums::new(files, args, &View::of(&mut target).await?);
+    let hosted = hosted::resolve(options, &mut target.cluster, &mut plan, !args.dry_run).await?;
     if args.dry_run {
-        return dry_run::show(options, &mut target, &plan, output).await;
+        return dry_run::show(options, &mut target, &plan, &hosted, output).await;
     }
     let verb = if args.flags.now { "play" } else { "add" };
     let intent = format!("{verb} next={} {files:?}", args.next);
@@ -138,6 +143,7 @@ async fn add_files(
         progress,
         preparer: Preparer::default(),
         albums,
+        hosted,
         failed: Vec::new(),
         request: request.text.clone(),
         has_items: false,
@@ -154,6 +160,7 @@ struct Adding<'a> {
     progress: Progress,
     preparer: Preparer,
     albums: Albums,
+    hosted: Hosted,
     failed: Vec<Failure>,
     /// For songs of the library, which the session does not record.
     request: String,
@@ -201,7 +208,7 @@ impl Adding<'_> {
             };
             match song {
                 Ok(song) if self.args.flags.now && first.is_none() => {
-                    first = self.queue_or_note(plan, place, song).await?;
+                    first = self.queue_and_show(plan, place, song).await?;
                     if let Some(entry) = first {
                         self.jump(EntryId(entry)).await?;
                     }
@@ -209,14 +216,11 @@ impl Adding<'_> {
                 // Each goes right behind the current song, so the last one goes first; the uploads come before, lest
                 // a song ends in between.
                 Ok(song) if self.goes_next() => ready.push((place, song)),
-                Ok(song) => first = first.or(self.queue_or_note(plan, place, song).await?),
+                Ok(song) => first = first.or(self.queue_and_show(plan, place, song).await?),
                 Err(failure) => self.note(&plan.files[place], failure, plan.files.len())?,
             }
         }
-        for (place, song) in ready.into_iter().rev() {
-            first = self.queue_or_note(plan, place, song).await?.or(first);
-        }
-        Ok(first)
+        Ok(self.queue_backwards(plan, ready).await?.or(first))
     }
 
     fn goes_next(&self) -> bool {
@@ -231,7 +235,7 @@ impl Adding<'_> {
         Ok(())
     }
 
-    /// Hashes a file and uploads what the cluster lacks of it.
+    /// Has the cluster copy a song of its library, or hashes a file and uploads what the cluster lacks of it.
     async fn bring<'p>(&mut self, plan: &'p Plan, place: usize) -> Result<Ready<'p>, Failure> {
         let (path, listed) =
             (plan.files[place].as_path(), plan.titles.get(&place).map(String::as_str));
@@ -241,6 +245,13 @@ impl Adding<'_> {
             return Ok(Ready { place, path, id, file: None, uploaded, listed, album_gain: None });
         }
         let mut bar = self.progress.file(plan, place);
+        if self.hosted.contains_key(&place) {
+            let copied = self.copy_hosted(place, Some(&bar)).await;
+            bar.end();
+            let uploaded = copied?;
+            let id = TrackId::from_wire(&uploaded.track.id)?;
+            return Ok(Ready { place, path, id, file: None, uploaded, listed, album_gain: None });
+        }
         let sent = self.send(plan, place, &mut bar).await;
         bar.end();
         let (file, uploaded) = sent?;
@@ -266,23 +277,7 @@ impl Adding<'_> {
         Ok((song, uploaded))
     }
 
-    async fn queue_or_note(
-        &mut self,
-        plan: &Plan,
-        place: usize,
-        song: Song<'_>,
-    ) -> Result<Option<u64>, Failure> {
-        let queued = match song {
-            Song::Uploaded(song) => self.queue(*song).await,
-            Song::Item(item) => self.queue_item(place, item).await,
-        };
-        match queued {
-            Ok(entry) => Ok(Some(entry)),
-            Err(failure) => self.note(&plan.files[place], failure, plan.files.len()).map(|()| None),
-        }
-    }
-
-    async fn queue_item(&mut self, place: usize, item: ItemId) -> Result<u64, Failure> {
+    async fn queue_item(&mut self, place: usize, item: ItemId) -> Result<Queued, Failure> {
         self.has_items = true;
         let asked = wire::QueueRequest {
             id: item.to_string(),
@@ -291,14 +286,14 @@ impl Adding<'_> {
             ..Default::default()
         };
         let reply = room::queue(self.options, &mut self.target, asked).await?;
-        self.progress.around(|| room::show_queued(&reply, self.output));
-        Ok(reply.entry)
+        Ok(Queued::Item(Box::new(reply)))
     }
 
-    async fn queue(&mut self, mut song: Ready<'_>) -> Result<u64, Failure> {
+    async fn queue(&mut self, mut song: Ready<'_>) -> Result<Queued, Failure> {
         let step = format!("{} {}", song.place, song.id);
         let track = TrackId::from_wire(&song.uploaded.track.id)?;
-        let title = other_title(&song);
+        let hosted = self.hosted.get(&song.place).cloned();
+        let title = other_title(&song, hosted.as_ref());
         let enqueue = wire::Enqueue {
             track: track.to_wire(),
             next: self.goes_next(),
@@ -316,11 +311,14 @@ impl Adding<'_> {
             }
         };
         if matches!(&queued, Err(failure) if failure.code() == ErrorCode::TrackGone)
-            && let Some(file) = &song.file
+            && (song.file.is_some() || hosted.is_some())
         {
             // It was collected between our look and the queue: once more from the start.
             let patience = self.options.deadline;
-            song.uploaded = upload(&mut self.target.cluster, file, patience, |_| {}).await?;
+            song.uploaded = match &song.file {
+                Some(file) => upload(&mut self.target.cluster, file, patience, |_| {}).await?,
+                None => self.copy_hosted(song.place, None).await?,
+            };
             self.target.cluster.extend(patience);
             queued = self
                 .session
@@ -331,38 +329,13 @@ impl Adding<'_> {
         if !title.is_empty() {
             song.uploaded.track.title = title;
         }
-        self.show(track, &song.uploaded, queued.reply.entry, queued.earlier);
-        Ok(queued.reply.entry)
-    }
-
-    fn show(&self, id: TrackId, uploaded: &Uploaded, entry: u64, earlier: bool) {
-        let Uploaded { track, bytes_sent, missing_ms } = uploaded;
-        let json = || {
-            json!({
-                "entry": entry,
-                "track": id.to_string(),
-                "title": track.title,
-                "artist": track.artist,
-                "frames": track.frames,
-                "sample_rate": track.sample_rate,
-                "bytes_sent": bytes_sent,
-                "missing_ms": missing_ms,
-            })
-        };
-        let text = || {
-            let song = text::song(&track.title, &track.artist);
-            let note = match (earlier, bytes_sent) {
-                (true, _) => "queued by the previous run".to_owned(),
-                (false, 0) => "the cluster had it already".to_owned(),
-                (false, sent) => format!("{} sent", text::bytes(*sent)),
-            };
-            let missing = match missing_ms {
-                0 => String::new(),
-                ms => format!("; the last {ms} ms are missing"),
-            };
-            format!("{entry:>4}  {song}  ({note}{missing})")
-        };
-        self.progress.around(|| self.output.show(json, text));
+        Ok(Queued::Track(Box::new(QueuedTrack {
+            id: track,
+            uploaded: song.uploaded,
+            song: hosted.map(|song| song.id),
+            entry: queued.reply.entry,
+            is_earlier: queued.earlier,
+        })))
     }
 
     /// One file that failed does not stop the others, unless they would all fail alike.
@@ -378,12 +351,14 @@ impl Adding<'_> {
     }
 }
 
-/// What the song is called here, if its track has another title: as a list has it, or as its file does, if the cluster had
-/// its bytes already. Else nothing.
-fn other_title(song: &Ready<'_>) -> String {
+/// What the song is called here, if its track has another title: as a list or the library has it, or as its file does, if the
+/// cluster had its bytes already. Else nothing.
+fn other_title(song: &Ready<'_>, hosted: Option<&wire::IdentifiedSong>) -> String {
     let track = &song.uploaded.track;
     let own = song.file.as_ref().and_then(|file| file.details.as_ref().ok());
     let own = own.filter(|_| song.uploaded.bytes_sent == 0).map(|details| &details.title);
+    let cataloged = hosted.map(|song| cut_tag(song.title.clone()));
+    let own = cataloged.as_ref().or(own);
     let tags = [own.unwrap_or(&track.title), &track.artist, &track.album].map(String::as_str);
     let title = song
         .listed

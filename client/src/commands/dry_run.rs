@@ -6,6 +6,7 @@ use serde_json::json;
 use super::catalog::Catalog;
 use super::export::item_at;
 use super::file_failures::tell_failed;
+use super::hosted::Hosted;
 use crate::cli::Options;
 use crate::cli::target::Target;
 use crate::error::Failure;
@@ -21,12 +22,13 @@ pub(super) async fn show(
     options: &Options,
     target: &mut Target,
     plan: &Plan,
+    hosted: &Hosted,
     output: Output,
 ) -> Result<(), Failure> {
     let (mut failed, mut to_send) = (0, 0);
     let mut preparer = Preparer::default();
     for (place, path) in plan.files.iter().enumerate() {
-        let mut song = match look(options, target, &mut preparer, plan, place).await {
+        let mut song = match look(options, target, &mut preparer, plan, hosted, place).await {
             Ok(song) => song,
             Err(failure) => {
                 failed += 1;
@@ -84,9 +86,14 @@ async fn look(
     target: &mut Target,
     preparer: &mut Preparer,
     plan: &Plan,
+    hosted: &Hosted,
     place: usize,
 ) -> Result<Song, Failure> {
     let path = &plan.files[place];
+    if let Some(wire::IdentifiedSong { title, artist, .. }) = hosted.get(&place).cloned() {
+        let bytes = plan.bytes(place);
+        return Ok(Song { title, artist, album: String::new(), bytes, missing: 0 });
+    }
     if let Some(id) = item_at(path, target) {
         let wire::Row { title, artist, album, .. } =
             Catalog::of(options, target)?.resolve(&id.to_string(), "").await?;

@@ -57,7 +57,7 @@ fn parse(format: Format, text: &str, folder: &Path) -> io::Result<Vec<Listed>> {
 
 /// The song that a node serves under this address, if it is one of ours.
 pub fn track_at(place: &Path) -> Option<TrackId> {
-    let address = place.to_str()?;
+    let address = place.to_str()?.split('?').next()?;
     let (_, name) = address.contains("://").then(|| address.split_once(AUDIO))??;
     Some(TrackId(*blake3::Hash::from_hex(name).ok()?.as_bytes()))
 }
@@ -183,6 +183,7 @@ mod tests {
         let hash = "ab".repeat(32);
         let track = track_at(Path::new(&format!("http://node:7701/audio/{hash}")));
         assert_eq!(track, Some(TrackId([0xab; 32])));
+        assert_eq!(track_at(Path::new(&format!("https://node:1/audio/{hash}?ticket=a"))), track);
         for other in [format!("/audio/{hash}"), "http://radio/audio/live".to_owned()] {
             assert_eq!(track_at(Path::new(&other)), None, "{other}");
         }

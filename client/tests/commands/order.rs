@@ -201,7 +201,10 @@ async fn files_play_at_once_or_in_random_order() {
     let files =
         Vec::from_iter(names.iter().map(|it| user.file(it, format!("song {it}").as_bytes())));
     let files: Vec<&str> = files.iter().map(String::as_str).collect();
-    user.text(&[&["add", "--now"], &files[..3]].concat()).await;
+    let added = user.jam(&[&["add", "--now"], &files[..3]].concat()).await.lines();
+    let printed: Vec<_> = added.iter().filter_map(|song| song["title"].as_str()).collect();
+    let printed: Vec<_> = printed.iter().map(|title| &title[..1]).collect();
+    assert_eq!(printed, ["a", "b", "c"]);
     assert_eq!(node.titles(&room), ["a.mp3", "b.mp3", "c.mp3", "2.mp3"]);
 
     let empty = user.room().await;

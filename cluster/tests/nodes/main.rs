@@ -26,6 +26,7 @@ mod following;
 mod forgetting;
 mod full_leader;
 mod guests;
+mod hosted_files;
 mod hosting;
 mod jam;
 mod joining;

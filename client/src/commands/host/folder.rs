@@ -16,10 +16,9 @@ use serde_json::json;
 
 use super::copying_record::Record;
 use crate::cli::HostArgs;
+pub(super) use crate::commands::hosted::folders::STATE;
 use crate::error::Failure;
 
-/// Also marks the folder as created by `jam host`.
-pub(super) const STATE: &str = "host.json";
 pub(super) const BACKUPS: &str = "backups";
 /// How many daily backups stay.
 pub(super) const BACKUPS_KEPT: usize = 7;

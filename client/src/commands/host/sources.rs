@@ -13,6 +13,7 @@ use jam_world::system;
 use super::folder::{Folder, SUBSONIC_PASSWORD, Server, State};
 use super::subsonic;
 use crate::cli::HostArgs;
+use crate::commands::hosted::folders::MusicFolder;
 use crate::error::Failure;
 use crate::print::text;
 
@@ -28,13 +29,6 @@ pub(super) struct Sources {
     server: Option<(Server, String)>,
     /// Nothing of the last run is kept.
     replaces: bool,
-}
-
-/// `[NAME=]DIR`, as `jamd --music` takes it.
-#[derive(Clone)]
-struct MusicFolder {
-    name: Option<OsString>,
-    path: PathBuf,
 }
 
 impl Sources {
@@ -126,25 +120,6 @@ impl Sources {
             None => path.into_os_string(),
         };
         kept.into_iter().chain(folders).map(word).collect()
-    }
-}
-
-impl MusicFolder {
-    /// A `=` after a `/` is part of the path.
-    fn split(word: &OsStr) -> Self {
-        let bytes = word.as_encoded_bytes();
-        let at = bytes
-            .iter()
-            .position(|&byte| byte == b'=' || std::path::is_separator(byte.into()))
-            .filter(|at| bytes[*at] == b'=');
-        Self {
-            name: at.map(|at| system::os_str(&bytes[..at]).to_owned()),
-            path: system::os_str(&bytes[at.map_or(0, |at| at + 1)..]).into(),
-        }
-    }
-
-    fn source_name(&self) -> OsString {
-        self.name.as_deref().or(self.path.file_name()).unwrap_or_default().to_owned()
     }
 }
 

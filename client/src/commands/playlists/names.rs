@@ -1,18 +1,24 @@
 //! What the words of a command stand for: playlists, songs and entries.
 
+use std::path::{Path, PathBuf};
+
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::library::Selection;
 use jam_proto::playlists::{LIKES, User};
-use jam_proto::wire::v1::{Playlist, PlaylistEntry, Row};
+use jam_proto::wire::v1::{ListedSong, Playlist, PlaylistEntry, Row};
 
 use super::service::{Service, row_of};
 use crate::cli::target::Target;
 use crate::cli::{Entries, Page, Which};
 use crate::commands::View;
 use crate::commands::catalog::is_id;
+use crate::commands::file_failures::tell_skipped;
+use crate::commands::hosted;
+use crate::commands::hosted::folders::MusicFolders;
 use crate::error::Failure;
 use crate::print::{rows, text};
+use crate::songs::order::Plan;
 
 /// An error names so many candidates.
 const NAMED_MAX: usize = 5;
@@ -61,7 +67,12 @@ impl Service<'_> {
     /// The ids of what is to be added. Says what words were taken for.
     pub(super) async fn ids(&mut self, words: &[String]) -> Result<Vec<String>, Failure> {
         let mut ids = Vec::new();
+        let folders = MusicFolders::find(self.options);
         for phrase in phrases(words) {
+            if is_file(&phrase) || is_folder(&phrase, &folders) {
+                ids.extend(self.ids_at(phrase.into()).await?);
+                continue;
+            }
             if let Some(id) = id_in(&phrase) {
                 ids.push(id.to_owned());
                 continue;
@@ -86,6 +97,32 @@ impl Service<'_> {
                 rows::name(&row)
             ));
             ids.push(row.id);
+        }
+        Ok(ids)
+    }
+
+    /// The songs of a file, a folder, a list or a cue sheet. Those outside the music folders are identified as an import does.
+    async fn ids_at(&mut self, path: PathBuf) -> Result<Vec<String>, Failure> {
+        let mut plan = Plan::of(std::slice::from_ref(&path))?;
+        tell_skipped(self.options, &plan, self.output);
+        let hosted =
+            hosted::resolve(self.options, &mut self.catalog.cluster, &mut plan, true).await?;
+        let others = (0..plan.files.len()).filter(|index| !hosted.contains_key(index));
+        let others: Vec<ListedSong> = others.map(|index| planned_song(&plan, index)).collect();
+        let mut others = self.find_songs(&others, Path::new("")).await?.into_iter();
+        let id =
+            |index: usize| hosted.get(&index).map(|it| it.id.clone()).or_else(|| others.next());
+        let ids: Vec<String> =
+            (0..plan.files.len()).filter_map(id).filter(|id| !id.is_empty()).collect();
+        let advice = "`jam library add PATH` uploads music";
+        let path = text::path(&path);
+        if ids.is_empty() {
+            return Err(unknown(format!("{path} is not in the library; {advice}")));
+        }
+        if ids.len() < plan.files.len() {
+            let songs = text::count(plan.files.len() - ids.len(), "song");
+            self.output
+                .warn(&format!("left out {songs} of {path} that the library lacks; {advice}"));
         }
         Ok(ids)
     }
@@ -137,9 +174,38 @@ pub(super) fn id_in(text: &str) -> Option<&str> {
 
 /// Joins single words that follow each other. Ids and quoted phrases stand alone.
 pub(super) fn phrases(words: &[String]) -> Vec<String> {
-    let is_word =
-        |word: &str| !word.contains([' ', '/']) && !is_id(word) && User::parse(word).is_none();
+    let is_word = |word: &str| {
+        !word.contains([' ', '/']) && !is_id(word) && User::parse(word).is_none() && !is_file(word)
+    };
     words.chunk_by(|one, next| is_word(one) && is_word(next)).map(|run| run.join(" ")).collect()
+}
+
+fn is_file(word: &str) -> bool {
+    let path = Path::new(word);
+    path.extension().is_some() && path.is_file()
+}
+
+/// A bare word may be the name of any folder by chance, so it counts only within the music.
+fn is_folder(word: &str, music: &MusicFolders) -> bool {
+    let path = Path::new(word);
+    let is_spelled_as_path = word == "." || word.contains(std::path::is_separator);
+    path.is_dir() && (is_spelled_as_path || music.source_of(path).is_some())
+}
+
+fn planned_song(plan: &Plan, index: usize) -> ListedSong {
+    match plan.tracks.get(&index) {
+        Some(track) => ListedSong {
+            title: track.details.title.clone(),
+            artist: track.details.artist.clone(),
+            album: track.details.album.clone(),
+            ..ListedSong::default()
+        },
+        None => ListedSong {
+            path: plan.files[index].to_string_lossy().into_owned(),
+            title: plan.titles.get(&index).cloned().unwrap_or_default(),
+            ..ListedSong::default()
+        },
+    }
 }
 
 /// Whether a text is a row's id or its whole name.

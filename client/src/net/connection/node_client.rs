@@ -24,7 +24,7 @@ use jam_proto::wire::v1::time_client::TimeClient;
 use jam_world::World;
 use tonic::body::Body;
 use tonic::codegen::Service;
-use tonic::codegen::http::{Request, Response};
+use tonic::codegen::http::{Request, Response, StatusCode};
 use tonic::transport::Channel;
 
 use super::signed::{Credential, Signed};
@@ -115,6 +115,14 @@ impl NodeClient {
         let response = self.http(request).await.filter(|it| it.status().is_success())?;
         let body = Limited::new(response.into_body(), bytes_max).collect().await.ok()?;
         Some(body.to_bytes())
+    }
+
+    /// Whether the node refuses to be read without a token or a login. `None`: the connection has failed.
+    pub(crate) async fn needs_credentials(&self) -> Option<bool> {
+        let mut channel = self.unsigned();
+        poll_fn(|context| channel.poll_ready(context)).await.ok()?;
+        let request = Request::get("/web/address").body(Body::empty()).ok()?;
+        Some(channel.call(request).await.ok()?.status() == StatusCode::UNAUTHORIZED)
     }
 
     /// Sends any HTTP request with the token. `None`: the connection has failed.
