@@ -1,0 +1,82 @@
+//! Names a filtered list after its filters, such as "Funk (1980–1999)".
+
+use jam_proto::limits::TAG_BYTES_MAX;
+use jam_proto::wire::v1::Arrangement;
+
+/// `whole` is the title of the list without filters, and `genre` the name of `how.genre`. In the
+/// whole library, a genre replaces that title.
+pub(super) fn title(
+    whole: &str,
+    is_library: bool,
+    genre: Option<&str>,
+    how: &Arrangement,
+) -> String {
+    let leading_genre = genre.filter(|_| is_library);
+    let base = leading_genre.unwrap_or(whole);
+    let filters = [
+        genre.filter(|_| !is_library).map(str::to_owned),
+        years(how),
+        how.liked.then(|| "liked".to_owned()),
+        // The whole room reads the title, and ratings are private.
+        (how.rating_min > 0).then(|| "rated".to_owned()),
+        words(&how.words),
+    ];
+    let filters = Vec::from_iter(filters.into_iter().flatten());
+    if filters.is_empty() {
+        return base.to_owned();
+    }
+    let named = format!("{base} ({})", filters.join(", "));
+    if named.len() <= TAG_BYTES_MAX { named } else { format!("{base} (filtered)") }
+}
+
+fn years(how: &Arrangement) -> Option<String> {
+    match (how.year_min, how.year_max) {
+        (0, 0) => None,
+        (from, 0) => Some(format!("from {from}")),
+        (0, to) => Some(format!("until {to}")),
+        (from, to) if from == to => Some(from.to_string()),
+        (from, to) => Some(format!("{from}–{to}")),
+    }
+}
+
+/// Terminals show the title, so it has no control characters.
+fn words(typed: &str) -> Option<String> {
+    let printable = typed.replace(char::is_control, " ");
+    let words = Vec::from_iter(printable.split_whitespace());
+    (!words.is_empty()).then(|| format!("“{}”", words.join(" ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn between(year_min: u32, year_max: u32) -> Arrangement {
+        Arrangement { year_min, year_max, ..Arrangement::default() }
+    }
+
+    #[test]
+    fn a_list_is_named_after_its_filters() {
+        let sorted = Arrangement { order: "year".to_owned(), reverse: true, ..between(0, 0) };
+        let personal = Arrangement { liked: true, rating_min: 4, ..between(1984, 1984) };
+        for (genre, how, expected) in [
+            (None, sorted, "All songs"),
+            (Some("Funk"), between(0, 0), "Funk"),
+            (Some("Funk"), between(1980, 1999), "Funk (1980–1999)"),
+            (None, between(1980, 0), "All songs (from 1980)"),
+            (None, between(0, 1999), "All songs (until 1999)"),
+            (None, personal, "All songs (1984, liked, rated)"),
+        ] {
+            assert_eq!(title("All songs", true, genre, &how), expected);
+        }
+        assert_eq!(title("Prince", false, Some("Funk"), &between(0, 0)), "Prince (Funk)");
+    }
+
+    #[test]
+    fn typed_words_stay_printable_and_short() {
+        let typed = |words: &str| Arrangement { words: words.to_owned(), ..between(0, 0) };
+        assert_eq!(title("Sky", false, None, &typed(" blue\u{1b}\n hour")), "Sky (“blue hour”)");
+        assert_eq!(title("Sky", false, None, &typed(" ")), "Sky");
+        let long = "a".repeat(200);
+        assert_eq!(title(&long, false, None, &typed(&long)), format!("{long} (filtered)"));
+    }
+}
