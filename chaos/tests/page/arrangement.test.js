@@ -2,7 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { arrangePlaylists, fromQuery, toPlacement, toQuery } from '../../../client/web/views/library/arrangement.js';
+import {
+  activeFilters,
+  arrangePlaylists,
+  fromQuery,
+  toPlacement,
+  toQuery,
+} from '../../../client/web/views/library/arrangement.js';
 
 const parse = (query, remembered) => fromQuery(new URLSearchParams(query), ['', 'name', 'songs', 'rating'], remembered);
 
@@ -23,6 +29,23 @@ test('only what older clusters cannot play is sent as an arrangement, and never 
   assert.equal(toPlacement(parse('order=name'), true).arrangement.order, 'name');
   const { order, words } = toPlacement(parse('order=rating&q=blue'), false).arrangement;
   assert.deepEqual([order, words], ['', 'blue']);
+});
+
+test('each filter has a label, and its removal leaves the others', () => {
+  const labels = (how) => activeFilters(how, 'artist', 'Funk').map(({ label }) => label);
+  const how = parse('q=a&genre=genre-1&from=1980&to=1999&liked&rating=4&all');
+  const all = ['Funk', '1980–1999', 'Followed', '4 stars or more', 'With guest artists'];
+  assert.deepEqual(labels(how), all);
+  for (const { label, removal } of activeFilters(how, 'artist', 'Funk'))
+    assert.deepEqual(
+      labels({ ...how, ...removal }),
+      all.filter((other) => other !== label),
+    );
+  const others = ['from=1980', 'to=1999', 'from=1984&to=1984', 'rating=1', 'rating=5', 'q=a'];
+  assert.deepEqual(
+    others.flatMap((query) => labels(parse(query))),
+    ['From 1980', 'Until 1999', '1984', '1 star or more', '5 stars'],
+  );
 });
 
 test('playlists are filtered by name and owner', () => {

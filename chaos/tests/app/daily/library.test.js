@@ -85,6 +85,9 @@ test('albums are sorted both ways and filtered, and the order and the layout are
   await ann.scrollTo('.disc', 'Disc 3');
   await ann.run(() => history.back());
   await ann.lists('.arranged', ['Golden Echoes', 'Collected Nocturnes']);
+  await ann.tap('#active-filters button', 'From 2005');
+  await ann.lacks('#active-filters button');
+  assert.deepEqual(await ann.run(() => [/from=/.test(location.search), document.activeElement.id]), [false, 'filters']);
 });
 
 test('letters and keys move through all songs, and a selection has a limit', async () => {
@@ -119,7 +122,7 @@ test('a sorted and filtered list plays what is shown, also shuffled and after a 
   await ann.tap('#view .main', titles[0]);
   await plays(titles);
   await ann.tap('#toggle', 'Pause');
-  await ann.says('#panel', 'All songs (filtered)');
+  await ann.says('#panel', 'All songs (“okonde blue hour”)');
   await server.kill();
   await server.start();
   await plays(titles);

@@ -33,6 +33,40 @@ export const countFilters = (how) =>
 /** @param {Arrangement} how */
 export const isFiltered = (how) => !!how.words || countFilters(how) > 0;
 
+/** By the type of the rows. @type {Record<string, {liked?: string, all?: string}>} */
+const FLAG_LABELS = {
+  song: { liked: 'Liked' },
+  album: { liked: 'Saved' },
+  artist: { liked: 'Followed', all: 'With guest artists' },
+  playlist: { all: 'With public playlists' },
+};
+
+/**
+ * The filters that are on, each with the change that removes it. The words show in their own field.
+ * @param {Arrangement} how
+ * @param {string} type Of the rows.
+ * @param {string} genreName
+ * @returns {{label: string, removal: Partial<Arrangement>}[]}
+ */
+export function activeFilters(how, type, genreName) {
+  const { liked = 'Liked', all = 'All' } = FLAG_LABELS[type] ?? {};
+  const stars = `${how.rating_min} star${how.rating_min > 1 ? 's' : ''}${how.rating_min < 5 ? ' or more' : ''}`;
+  return [
+    how.genre ? { label: genreName, removal: { genre: '' } } : [],
+    how.year_min || how.year_max ? { label: years(how), removal: { year_min: 0, year_max: 0 } } : [],
+    how.liked ? { label: liked, removal: { liked: false } } : [],
+    how.rating_min ? { label: stars, removal: { rating_min: 0 } } : [],
+    how.all ? { label: all, removal: { all: false } } : [],
+  ].flat();
+}
+
+/** @param {Arrangement} how */
+function years({ year_min: from, year_max: to }) {
+  if (!to) return `From ${from}`;
+  if (!from) return `Until ${to}`;
+  return from === to ? `${from}` : `${from}–${to}`;
+}
+
 /**
  * Ignores what makes no sense, since an address can hold anything.
  * @param {URLSearchParams} query

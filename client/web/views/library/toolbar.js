@@ -1,13 +1,13 @@
 // The controls above a list: filters, the order, the layout, a letter index and column heads.
 
 import { changes, isGuest } from '../../state/app.js';
-import { listing } from '../../state/catalog.js';
+import { catalog, listing } from '../../state/catalog.js';
 import { button, fill, h, iconButton, write } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { ask, field, select, setting } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { attempt } from '../../ui/overlays.js';
-import { countFilters, isDescending, NO_FILTERS, ORDERS, YEAR_MAX } from './arrangement.js';
+import { activeFilters, countFilters, isDescending, NO_FILTERS, ORDERS, YEAR_MAX } from './arrangement.js';
 import { loadRows } from './bulk.js';
 import { columnHeads } from './columns.js';
 import { focusRow } from './positions.js';
@@ -50,16 +50,47 @@ export function toolbar(list) {
   order.onchange = () => list.arrange({ order: order.value, reverse: false });
   const total = h('span', { id: 'total', className: 'quiet small', role: 'status' });
   const [actions, below, isNew] = [h('div', 'contents'), h('div', 'contents'), changes()];
+  const chips = filterChips(list);
   const draw = () => {
     if (input.value.trim() !== list.wanted.words) input.value = list.wanted.words;
     if (!isNew([list.shown, list.total, list.initials, list.isGrid])) return;
     order.value = list.wanted.order;
     write(total, counted(list.total, type));
     fill(actions, buttons(list));
+    chips.draw();
     fill(below, letterIndex(list), !list.isGrid && list.total > 0 && columnHeads(list));
   };
   const tools = h('div', 'tools', h('label', 'search-field', icon('search'), input), total, order, actions);
-  return { element: h('div', 'sticky', tools, below), draw };
+  return { element: h('div', 'sticky', tools, chips.element, below), draw };
+}
+
+/** A tap on a chip removes its filter. @param {ArrangedList} list */
+function filterChips(list) {
+  const element = h('div', { id: 'active-filters', className: 'chips' });
+  /** By id, which is all that the address holds. @type {Map<string, string>} */
+  const genreNames = new Map();
+  /** @param {string} id */
+  const loadName = async (id) => {
+    genreNames.set(id, 'One genre');
+    // Without its name, the chip still removes the filter.
+    const genre = (await catalog('Get', { ids: [id] }).catch(() => null))?.rows[0];
+    if (genre) genreNames.set(id, genre.title);
+    draw();
+  };
+  const draw = () => {
+    const { genre } = list.shown;
+    if (genre && !genreNames.has(genre)) loadName(genre);
+    const filters = activeFilters(list.shown, list.options.type, genreNames.get(genre) ?? '');
+    const chips = filters.map(({ label, removal }) => {
+      const onclick = () => {
+        document.getElementById('filters')?.focus();
+        list.arrange(removal);
+      };
+      return h('button', { ariaLabel: `Remove the filter ${label}`, onclick }, h('bdi', '', label), icon('close'));
+    });
+    fill(element, chips);
+  };
+  return { element, draw };
 }
 
 /** @param {ArrangedList} list */
@@ -75,7 +106,6 @@ function buttons(list) {
     type !== 'genre' &&
       iconButton('filter', filters ? `Filters: ${filters} on` : 'Filters', () => attempt(() => askForFilters(list)), {
         id: 'filters',
-        className: filters ? 'primary' : '',
       }),
     type !== 'song' &&
       iconButton(isGrid ? 'list' : 'grid', `Show as a ${isGrid ? 'list' : 'grid'}`, () => list.toggleLayout(), {
