@@ -138,7 +138,7 @@ export const wallRecap = () =>
     return [
       h('h2', '', 'Thanks for coming'),
       reply?.recap && h('p', 'quiet', dotted(figures(reply.recap))),
-      reply?.recap && h('p', '', 'The recap is on your phone.'),
+      reply?.recap && h('p', '', 'Download the recap on your phone before you leave.'),
       top.length > 0 && h('h3', 'eyebrow', 'Most upvoted'),
       h('ol', '', items),
     ];

@@ -1,5 +1,6 @@
 // A read-only view for a TV: the song, what follows, who is here, and a guest link.
 
+import { isOnLan } from '../../net/lan.js';
 import { linkSecret, roomCode } from '../../state/address.js';
 import { changes, nodes, player } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
@@ -56,7 +57,7 @@ export async function wallView({ signal, id }) {
       timeline(signal),
     ),
     upNext(signal),
-    guestLink(signal, secret),
+    ...guestLink(signal, secret),
     live(signal, isOver, () => isOver() && wallRecap(), h('div', { id: 'wall-end' })),
     wallNews(signal),
     stayAwake(signal),
@@ -102,10 +103,8 @@ function topBar(signal) {
     'top',
     text(signal, () => visit.state?.name, h('h1', { dir: 'auto' })),
     live(signal, isSilent, () =>
-      button(
-        isSilent() ? 'Play sound here' : 'Stop sound here',
-        () => (isSilent() ? player.listen() : player.stopListening()),
-        { className: 'plain' },
+      button(isSilent() ? 'Play sound here' : 'Stop sound here', () =>
+        isSilent() ? player.listen() : player.stopListening(),
       ),
     ),
     live(signal, names, () => names().map(avatar), h('div', 'faces')),
@@ -125,6 +124,7 @@ async function guestFragment(secret) {
 /** @param {AbortSignal} signal @param {string} secret */
 function guestLink(signal, secret) {
   const figure = h('figure', { id: 'wall-invite' });
+  const address = h('p', { id: 'wall-address' });
   let isNew = changes();
   const check = async () => {
     if (signal.aborted) return;
@@ -132,7 +132,10 @@ function guestLink(signal, secret) {
       const fragment = await guestFragment(secret);
       const url = fragment !== null && (await publicLink(`/j/${visit.code}${fragment}`));
       const caption = url ? 'Scan to join' : 'The guest link has ended. The host can replace it in Jam.';
-      if (isNew(url)) fill(figure, url && (await qrCode(url)), h('figcaption', '', caption));
+      if (isNew(url)) {
+        fill(figure, url && (await qrCode(url)), h('figcaption', '', caption));
+        fill(address, url && howToJoin(url));
+      }
     } catch {
       // The wall already shows connection trouble.
       isNew = changes();
@@ -140,8 +143,14 @@ function guestLink(signal, secret) {
     setTimeout(check, CHECK_LINK_MS);
   };
   check();
-  return figure;
+  return [figure, address];
 }
+
+/** @param {string} url */
+const howToJoin = (url) => [
+  isOnLan(url) ? 'Join the host’s Wi-Fi first. Then scan the code, or type ' : 'Scan the code, or type ',
+  h('b', '', url.replace(/^http:\/\//, '')),
+];
 
 /** Plain HTTP has no wake lock, but browsers keep the screen on for a large video that plays. @param {AbortSignal} signal */
 function stayAwake(signal) {
