@@ -124,7 +124,7 @@ test('an uploaded album keeps its cover and lyrics, can be deleted, and returns 
 
 test('the overview shows the risk, the disk, the version and the backups, and downloads one', async () => {
   await ann.tap('#tab-server');
-  await ann.says('#survival', 'The music stops if its only machine fails');
+  await ann.says('#survival', 'Jam runs on one machine');
   await ann.says('#nodes', 'MB · Database');
   await ann.says('.figures', (await jam('--version')).stdout.match(/\d+\.\d+\.\d+/)[0]);
   await ann.says('#backups', 'Automatic, on the same disk');

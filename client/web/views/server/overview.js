@@ -69,18 +69,30 @@ function survival({ all, failover }) {
   const voters = all.filter(({ role }) => role !== 'learner');
   const count = `Voters that are up: ${voters.filter(({ alive }) => alive).length} of ${voters.length}.`;
   if (!failover) return h('p', { id: 'survival' }, count);
+  if (all.length === 1 && failover.has_quorum) return singleMachine();
   const needed = failover.machines.filter((it) => !it.survives_loss).map(({ name }) => `“${name}”`);
   const isSafe = failover.has_quorum && needed.length === 0;
   const missing = [...new Set(failover.machines.map((it) => it.waits_for).filter(Boolean))].join(', and for ');
   const about =
     failover.has_quorum && missing ? `To survive that, it waits for ${missing}.` : failover.overview.join(' ');
-  const which = all.length === 1 ? 'its only machine' : `the machine ${needed.join(' or ')}`;
+  const which = `the machine ${needed.join(' or ')}`;
   const risk = failover.has_quorum ? `The music stops if ${which} fails` : 'Too few machines are running';
   return h(
     'div',
     { id: 'survival', className: isSafe ? 'safe' : '' },
     icon(isSafe ? 'check' : 'warning'),
     h('div', '', h('h2', '', isSafe ? 'The music goes on if any one machine fails' : risk), h('p', 'quiet', about)),
+  );
+}
+
+/** The usual setup of a home, so it is no warning. */
+function singleMachine() {
+  const about = 'The music stops while it is off. With three machines, it goes on if any one fails.';
+  return h(
+    'div',
+    { id: 'survival', className: 'single' },
+    icon('server'),
+    h('div', '', h('h2', '', 'Jam runs on one machine'), h('p', 'quiet', about)),
   );
 }
 
