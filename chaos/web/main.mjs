@@ -52,7 +52,7 @@ test('the owner logs in, and stays logged in without a token that a script could
   assert.doesNotMatch(await ann.page.evaluate(() => document.cookie + JSON.stringify(localStorage)), /eyJ|jam-/);
   await ann.tap('#come-in');
   await ann.tap('#toggle');
-  await ann.says('#step', 'In step');
+  await ann.says('#step', 'In sync');
 });
 
 test('the QR code of an invite is its link', async () => {
@@ -70,7 +70,7 @@ test('a guest comes in by Firefox and adds files', async () => {
   await sam.tap('#as-remote');
   await sam.says('#title', 'Harbour Lights');
   await ann.tap('#tab-people');
-  await ann.says('#listeners', 'Remote only');
+  await ann.says('#listeners', 'Silent');
   await ann.tap('#tab-queue');
   assert.equal(await sam.page.evaluate(() => location.hash), '');
   const input = await sam.page.waitForSelector('#files');
@@ -150,7 +150,7 @@ test('a trim is kept, and the room is sought by keys', async () => {
   await ann.look(shots, 'sound');
   await ann.page.reload();
   await ann.tap('#listen');
-  await ann.says('#step', 'In step');
+  await ann.says('#step', 'In sync');
   await ann.tap('#step');
   await ann.tap('#calibration');
   await ann.says('#trim', 'ms');

@@ -11,7 +11,7 @@ export const guestNames = [
 export const sound = {
   /** @type {Record<string, string>} */
   states: {
-    remote: 'Remote only',
+    remote: 'Silent',
     blocked: 'Sound is interrupted',
     joining: 'Tuning in',
     playing: 'Playing',
@@ -19,8 +19,9 @@ export const sound = {
     starved: 'Buffering',
     ended: 'Nothing to play',
   },
-  inStep: (/** @type {number} */ ms) => `In step ±${ms} ms`,
-  outOfStep: (/** @type {number} */ ms) => `May be out of step ±${ms} ms`,
+  inStep: 'In sync',
+  outOfStep: 'May be out of sync',
+  bound: (/** @type {number} */ ms) => `Within ${ms} ms of the room`,
   /** @param {number} ms @param {number} underruns @param {number} silences */
   honest: (ms, underruns, silences) =>
     `The browser reports that this device is within ${ms} ms of the room. It cannot measure any delay that the speaker adds. ` +
@@ -28,6 +29,9 @@ export const sound = {
   trim: (/** @type {number} */ ms) => `${ms} ms`,
   trimBy: (/** @type {number} */ ms) => (ms < 0 ? `−${-ms}` : `+${ms}`),
 };
+
+/** The player of `jam host` logs in under the name of that command. @param {string} name */
+export const speakerName = (name) => (name === 'jam host' ? 'the host computer' : name);
 
 /** @type {Record<string, string>} */
 export const links = {

@@ -78,7 +78,7 @@ pub fn together(library: &Path, ppm: i32, figures: &mut Figures) -> Result<()> {
         Ok(lost_ns)
     };
     let lost_ns = if ppm == 0 { lose_node()? } else { two.hide(lose_node)? };
-    let shown = one.run("parseFloat(document.getElementById('step').textContent.split('±')[1])")?;
+    let shown = one.run("parseFloat(document.getElementById('step').title.split(' ')[1])")?;
     figures.add("the bound that a page shows, ms", shown.as_f64().context("a bound")?);
     let (until_ns, (one, dry), (two, dry_too)) =
         (monotonic_ns() - SECOND_NS, one.close()?, two.close()?);

@@ -46,7 +46,7 @@ step('the first account needs the claim, and sees the scan and the nodes', async
   await ann.audit('server');
   await ann.tap('.chips a', 'Overview');
   await ann.says('#nodes', 'Leader');
-  await ann.says('#survival', 'To survive that, it waits for two more machines');
+  await ann.says('#survival', 'With three machines, it goes on if any one fails');
   await ann.tap('#add-machine');
   await ann.says('dialog code', 'jam cluster add 2=');
   await ann.tap('#close-dialog');
@@ -154,6 +154,10 @@ step('a guest adds a misspelled song, is told when it plays, and is asked about 
   await sam.tap('#tab-queue');
   await sam.lists('#queue', ['Electric Weather', 'Northern Signals', 'Paper Rivers']);
   await sam.audit('queue');
+  await sam.tap('.chips a', 'About');
+  await sam.says('#view', 'Guests may search the library');
+  await sam.lacks('#view :is(input, select)');
+  await sam.tap('#tab-queue');
 });
 
 step('everybody sees who skipped and who paused, and Back closes the full player', async () => {
@@ -198,6 +202,7 @@ step('a room is closed, and a new one starts with its first song', async () => {
   assert.equal(await ann.run(() => document.getElementById('setting-waiting').value), '10');
   await ann.tap('#tab-home');
   await ann.says('#rooms', 'Live');
+  await ann.says('#view .phone + section > .shelf .cover');
   await ann.audit('home');
 });
 

@@ -21,7 +21,7 @@ after(stop);
 
 test('an episode plays from a chapter, and resumes there in a jam', async () => {
   await alone();
-  await ann.tap('#tab-podcast');
+  await ann.browse('Podcasts');
   await ann.says('.empty', 'No podcasts');
   await subscribe(server);
   await ann.tap('.empty button', 'Check again');
@@ -40,7 +40,7 @@ test('an episode plays from a chapter, and resumes there in a jam', async () => 
   await ann.audit('episode');
 
   const room = await party();
-  await ann.tap('#tab-podcast');
+  await ann.browse('Podcasts');
   await ann.tap('#started button', 'Add The lighthouse keeper');
   await sam.tap('#expand');
   await sam.tap('.caption', 'Going home');
@@ -62,7 +62,7 @@ test('a book goes on with its next part, and a page that closes saves the positi
   const part = (number) =>
     writeSong(`${server.dir}/book/${number}.wav`, { title: `Part ${number}`, album: 'Long Walk', number, secs: 120 });
   server.jam('podcast', 'add', part(1), part(2));
-  await ann.tap('#tab-podcast');
+  await ann.browse('Podcasts');
   await ann.tap('.card a', 'Long Walk');
   await ann.tap('#play-all', 'Play');
   await ann.lists('#queue', ['Part 2']);

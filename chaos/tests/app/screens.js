@@ -49,12 +49,16 @@ try {
   server.jam('seek', room, '1:00');
   await sam.tap('#found .plus');
   await shoot(sam, 'guest');
+  await sam.go(`/j/${room}/settings`);
+  await shoot(sam, 'guest-about');
+  const [genre] = (await ann.rpc('Catalog/List', { type: 'genre' })).rows;
   const { shows, episodes } = await ann.rpc('Podcasts/List');
   await ann.rpc('Podcasts/SetPosition', { id: episodes[0].song.id, position_ms: 200_000 });
   const views = {
     albums: '/library',
     artists: '/library/artists',
     songs: '/library/songs',
+    filtered: `/library/songs?genre=${genre.id}&from=1980&to=1999`,
     genres: '/library/genres',
     playlists: '/library/playlists',
     album: `/album/${album.id}`,

@@ -57,7 +57,7 @@ export class Tab {
 
   /** Waits until the room sounds here. Alone, the header does not show that. */
   hears() {
-    return this.waitFor('the sound', () => document.getElementById('step').textContent.includes('step ±'));
+    return this.waitFor('the sound', () => document.getElementById('step').textContent.includes(' sync'));
   }
 
   /** Pages through the view, since a long list has elements only for the rows in sight. */
@@ -144,6 +144,12 @@ export class Tab {
   async choose(label, item, within = '#view') {
     await this.tap(`${within} button`, label);
     await this.tap('.menu button', item);
+  }
+
+  /** Opens one of the library's tabs, such as Podcasts. */
+  async browse(label) {
+    await this.tap('#tab-library');
+    await this.tap('#view .chips a', label);
   }
 
   async logIn(url, name, password = PASSWORD) {

@@ -85,7 +85,7 @@ impl Chromium {
     pub fn come_in(&self, name: &str) -> Result<i64> {
         self.run(&format!("document.getElementById('name').value = '{name}'"))?;
         let tapped_ns = self.tap("come-in")?;
-        self.wait_for_text("step", "In step")?;
+        self.wait_for_text("step", "In sync")?;
         Ok(tapped_ns)
     }
 

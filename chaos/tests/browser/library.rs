@@ -56,7 +56,7 @@ fn find_and_hear(song: &Path, typed: &str, title: &str) -> Result<()> {
     page.driver.call("fill", &["search", typed])?;
     page.tap("found:not([aria-busy]) .virtual li:first-child .plus")?;
     page.wait_for_text("title", title)?;
-    page.wait_for_text("step", "In step")?;
+    page.wait_for_text("step", "In sync")?;
     play_on(&page, SETTLING_NS / 1_000_000)?;
     wait_for_modules(&page)?;
     let killed_ns = monotonic_ns();

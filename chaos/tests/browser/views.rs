@@ -78,11 +78,11 @@ fn an_iphone_on_a_slow_network_has_a_default_delay_and_a_warning() -> Result<()>
         page.wait_for_text("trim", "100 ms")?;
         page.tap("close-dialog")?;
         page.tap("tab-people")?;
-        page.wait_for_text("step", "May be out of step")?;
-        page.wait_for_text("listeners", "May be out of step")?;
+        page.wait_for_text("step", "May be out of sync")?;
+        page.wait_for_text("listeners", "May be out of sync")?;
         wait_for(page, "document.querySelectorAll('[data-state=out-of-step]').length === 2")?;
         page.run("phone.delayMs = 0")?;
-        page.wait_for_text("step", "In step")
+        page.wait_for_text("step", "In sync")
     })
 }
 

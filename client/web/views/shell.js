@@ -2,29 +2,17 @@
 
 import { keep, recall } from '../kept.js';
 import { currentPath } from '../state/address.js';
-import {
-  changed,
-  events,
-  hasAccount,
-  isAdmitted,
-  isGuest,
-  nodes,
-  offline,
-  player,
-  rpc,
-  userName,
-  watch,
-} from '../state/app.js';
+import { changed, events, hasAccount, isGuest, nodes, offline, player, rpc, userName, watch } from '../state/app.js';
 import { decks, queuePath } from '../state/deck.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
-import { links } from '../texts.js';
-import { cover } from '../ui/cover.js';
-import { avatar, button, fill, h, iconButton, lines, link, live, write } from '../ui/dom.js';
+import { links, speakerName } from '../texts.js';
+import { avatar, button, h, iconButton, link, live, write } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 import { attempt, toasts } from '../ui/overlays.js';
 import { later } from '../ui/states.js';
 import { lazy } from './lazy.js';
+import { navigation } from './navigation.js';
 import { isExpanded, playerBar, queueContent } from './player/player.js';
 import { activity, notices, stepLabel } from './room/status.js';
 
@@ -47,64 +35,6 @@ export function shell() {
   return { root: h('div', { id: 'app' }, parts, playerBar(), toasts), outlet };
 }
 
-function navigation() {
-  /** @param {import('../ui/dom.js').IconName} glyph @param {string} label @param {string} path */
-  const tab = (glyph, label, path, className = '') => {
-    const isCurrent = currentPath() === path || (path === '/library' && currentPath().startsWith(path));
-    const more = { id: `tab-${glyph}`, ariaCurrent: isCurrent ? 'page' : null };
-    return Object.assign(link(path, `tab ${className}`, icon(glyph), label), more);
-  };
-  const tabs = live(
-    undefined,
-    () => [currentPath(), queuePath(), visit.code, visit.isJam, nodes.person],
-    () => [
-      (!isGuest() || !visit.code) && tab('home', 'Home', '/'),
-      tab('search', 'Search', '/search'),
-      tab('library', 'Library', '/library'),
-      queuePath() && tab('queue', 'Queue', queuePath()),
-      visit.isJam && tab('people', 'People', `/j/${visit.code}/people`),
-      !isGuest() && tab('heart', 'Liked songs', '/playlist/likes', 'desktop apart'),
-      !isGuest() && tab('radio', 'Mixes', '/mix', 'desktop'),
-      !isGuest() && tab('podcast', 'Podcasts', '/podcasts', 'desktop'),
-      !isGuest() && tab('download', 'Downloads', '/downloads', 'desktop'),
-      hasAccount() && tab('artist', 'Friends', '/people', 'desktop'),
-      !isGuest() && tab('history', 'History', '/history', 'desktop'),
-      !isGuest() && tab('stats', 'Statistics', '/stats', 'desktop'),
-      nodes.person?.kind === 'operator' && tab('server', 'Server', '/server', 'desktop'),
-    ],
-  );
-  return h(
-    'nav',
-    { ariaLabel: 'Main' },
-    link('/', 'brand desktop', h('span', 'logo', icon('jam')), 'Jam'),
-    tabs,
-    playlists(),
-  );
-}
-
-function playlists() {
-  const list = h('div', 'shortlist desktop');
-  const load = async () => {
-    if (!isAdmitted() || isGuest()) return;
-    // The library's view of playlists reports errors.
-    const found = await rpc('Playlists/List').catch(() => null);
-    if (found)
-      fill(
-        list,
-        found.playlists.map(({ row }) => link(`/playlist/${row.id}`, 'row', cover(row), lines(row.title, row.artist))),
-      );
-  };
-  events.addEventListener('playlists', load);
-  return live(
-    undefined,
-    () => [nodes.person?.id, offline.isOn],
-    () => {
-      load();
-      return list;
-    },
-  );
-}
-
 /** The room's name, and below it the state of the sound if that is news. */
 function roomTitle() {
   const name = h('b', { id: 'room-name', dir: 'auto' });
@@ -122,7 +52,9 @@ function roomTitle() {
     const hasCompany = visit.isJam || (!local && (elsewhere || speakers > 1));
     write(name, visit.state?.name || (isGuest() ? 'Jams' : 'My music'));
     if (local && !local.isBuffering) label.text = 'Playing something else here';
-    write(step, elsewhere ? `Sound on ${elsewhere.name}` : label.text);
+    else if (state === 'remote') label.text = 'This device is silent';
+    write(step, elsewhere ? `Sound on ${speakerName(elsewhere.name)}` : label.text);
+    step.title = label.title ?? '';
     [step.dataset.state, step.hidden] = [label.state, !hasCompany && !['starved', 'blocked'].includes(state)];
   });
   return h('div', 'lines', switcher, step);

@@ -60,7 +60,7 @@ test('the host turns a speaker on, and sets its volume and delay', async () => {
   await ann.lists('#bridges', [KITCHEN, 'Living room', 'Radio stream']);
   await ann.says('#bridges li:nth-child(2)', 'Not in step');
   await ann.tap('#bridges input', `Play on ${KITCHEN}`);
-  await ann.says('#bridges .current', 'Sound is on · In step');
+  await ann.says('#bridges .current', 'Sound is on · In sync');
   await ann.tap('#bridges input', `Volume of ${KITCHEN}`);
   for (const key of ['Home', 'PageUp', 'PageUp', 'PageUp', 'PageUp']) await ann.page.keyboard.press(key);
   await until('the volume', () => settings.volume === 40);

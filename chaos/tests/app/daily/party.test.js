@@ -35,6 +35,7 @@ before(async () => {
   link = server.jam('invite').link;
   await wall.load(link.replace('#', '/screen#'));
   await wall.says('#wall', '1 here');
+  await wall.says('#wall-address', new URL(link).hash);
 });
 after(() => Promise.all([browser?.close(), server.remove()]));
 
@@ -68,6 +69,25 @@ test('requests and reactions reach the wall, and a phone says when its song is n
   await shoot(sam, 'react');
   await sam.tap('#close-dialog');
   await shoot(sam, 'next');
+});
+
+test('a phone shows one message at a time, in one place', async () => {
+  const showsOnly = (id) => {
+    const isShown = (it) => it.textContent && getComputedStyle(it).opacity === '1';
+    const shown = [...document.querySelectorAll('#toast, #activity, #party')].filter(isShown);
+    const gapPx = document.getElementById('player').offsetTop - shown[0].getBoundingClientRect().bottom;
+    return shown.length === 1 && shown[0].id === id && gapPx >= 0 && gapPx < 10;
+  };
+  await sam.waitFor('the banner', showsOnly, 'party');
+  server.jam('pause');
+  await sam.waitFor('the news', showsOnly, 'activity');
+  await sam.run(async () => {
+    window.dismiss = (await import('/web/app/ui/overlays.js')).toast('Saved');
+  });
+  await sam.waitFor('the toast', showsOnly, 'toast');
+  await sam.run(() => window.dismiss());
+  server.jam('play');
+  await sam.waitFor('the banner again', showsOnly, 'party');
 });
 
 test('a queued song links to its artist and album, and a song that was just played asks', async () => {

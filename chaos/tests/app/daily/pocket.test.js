@@ -131,7 +131,7 @@ test('in a jam, the headset and the sleep timer mute only this device', async ()
   server.jam('play', jam);
   await switchTo('Friday night');
   await tab.tap('#come-in');
-  await tab.says('#step', 'step ±');
+  await tab.says('#step', ' sync');
   await press(false);
   await isMuted(true);
   await press(true);
@@ -170,14 +170,14 @@ test('a reload stays in the room that was chosen, also on its queue', async () =
   await tab.tap('#switch-room');
   await shoot(tab, 'switcher');
   await tab.tap('#room-choices button', 'Friday night');
-  await tab.says('#step', 'Remote only');
+  await tab.says('#step', 'This device is silent');
   await switchTo('My music');
   await tab.says('#player', 'Mara Okonde');
 });
 
 test('a book streams at twice the speed and the same pitch, and shares its position', async () => {
   assert.equal(await tab.run(() => isSecureContext), false);
-  await tab.tap('#tab-podcast');
+  await tab.browse('Podcasts');
   await tab.tap('.card a', 'The Long Walk');
   await tab.tap('#play-all');
   await tab.tap('#speed');

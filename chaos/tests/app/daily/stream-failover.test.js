@@ -19,7 +19,7 @@ test('a book goes on at another node when the node of its page is killed', async
   browser = await launch('chromium');
   const tab = await Tab.open(browser, 'desktop');
   await tab.logIn(`http://${trio.addresses[0]}`, 'Ann');
-  await tab.tap('#tab-podcast');
+  await tab.browse('Podcasts');
   await tab.tap('.card a', 'Long Walk');
   await tab.tap('#play-all');
   await tab.says('#open-invite');

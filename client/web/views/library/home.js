@@ -1,4 +1,4 @@
-// Home: what to continue, the rooms, friends, and what is new.
+// Home: a line of covers first, then the rooms, friends, mixes and what is popular.
 
 import { keep } from '../../kept.js';
 import { randomHex } from '../../net/random.js';
@@ -25,6 +25,8 @@ import { openMenu, pathOf, shelf } from './rows.js';
 /** @import {RoomSummary} from '../../types.js' */
 
 const MIXES_WAIT_MS = 400;
+/** Fewer would leave most of a line of covers empty, so they become tiles below the newest albums. */
+const RESUME_COVERS_MIN = 4;
 const seed = Math.floor(Math.random() * 2 ** 31);
 
 export async function homeView() {
@@ -45,17 +47,20 @@ export async function homeView() {
     albums('random'),
   ]);
   const [own, hour] = [rooms.find(isOwnPersonal), new Date().getHours()];
-  const resume = [...(own?.current ? [resumeTile(own.room, own.current)] : []), ...recent].slice(0, 6);
-  const shared = rooms.filter((room) => room !== own).sort((a, b) => Number(b.playing) - Number(a.playing));
-  const actions = h(
-    'div',
-    'actions',
-    button('Join', joinByCode, { id: 'join-room', className: 'plain' }),
-    !isGuest() && button('New room', newRoom, { id: 'new-room', glyph: 'add' }),
+  const resume = [...(own?.current ? [resumeTile(own.room, own.current)] : []), ...recent].slice(0, 10);
+  const resumeLeads = resume.length >= RESUME_COVERS_MIN;
+  const resumeSection =
+    resume.length > 0 &&
+    section(
+      'Continue listening',
+      null,
+      h('div', { id: 'continue', className: resumeLeads ? 'shelf' : 'tiles' }, resume),
+    );
+  const newest = added && shelf('Recently added', added, '/library/albums?order=added');
+  const shared = roomSection(
+    rooms.filter((room) => room !== own),
+    await wishes,
   );
-  const about = isGuest()
-    ? 'Open the link that you were given.'
-    : 'In a room, everybody hears the same music at the same instant.';
   return h(
     'div',
     'view',
@@ -78,20 +83,30 @@ export async function homeView() {
           '',
         ),
       ),
-    resume.length > 0 && section('Continue listening', null, h('div', { id: 'continue', className: 'tiles' }, resume)),
-    await wishes,
-    section(
-      'Rooms',
-      actions,
-      shared.length > 0 ? h('div', { id: 'rooms', className: 'tiles' }, shared.map(roomTile)) : h('p', 'quiet', about),
-    ),
+    resumeLeads ? [resumeSection, shared, newest] : [newest, h('div', 'pair', resumeSection, shared)],
+    added?.length === 0 && !isGuest() && emptyLibrary('No albums yet'),
     people,
     mixes,
     charts,
-    added &&
-      (shelf('Recently added', added, '/library/albums?order=added') || (!isGuest() && emptyLibrary('No albums yet'))),
     random?.length === 10 && shelf('Something different', random, '/library/albums?order=random'),
   );
+}
+
+/** The wish list is here because guests of these rooms fill it. @param {RoomSummary[]} rooms @param {HTMLElement | null} wishes */
+function roomSection(rooms, wishes) {
+  const actions = h(
+    'div',
+    'actions',
+    button('Join', joinByCode, { id: 'join-room', className: 'plain' }),
+    !isGuest() && button('New room', newRoom, { id: 'new-room', glyph: 'add' }),
+  );
+  const about = isGuest()
+    ? 'Open the link that you were given.'
+    : 'In a room, everybody hears the same music at the same instant.';
+  const tiles = rooms.sort((a, b) => Number(b.playing) - Number(a.playing)).map(roomTile);
+  const content =
+    tiles.length > 0 || wishes ? h('div', { id: 'rooms', className: 'tiles' }, tiles, wishes) : h('p', 'quiet', about);
+  return section('Rooms', actions, content);
 }
 
 /** The first request of a day makes the mixes. If that takes long, the page shows without waiting for them. */
@@ -110,7 +125,7 @@ async function recentTiles() {
   const albums = new Map(plays.map(({ song }) => [song.album_id, song]));
   const tiles = [...albums].flatMap(([id, song]) =>
     id && !shows.has(id)
-      ? [link(pathOf({ type: 'album', id }), 'tile', cover(song), lines(song.album, song.artist))]
+      ? [link(pathOf({ type: 'album', id }), 'tile', cover(song, 'medium'), lines(song.album, song.artist))]
       : [],
   );
   return [...shows.values(), ...tiles];
@@ -127,7 +142,7 @@ function resumeTile(code, entry) {
   return h(
     'button',
     { className: 'tile', onclick },
-    cover(asRow(entry)),
+    cover(asRow(entry), 'medium'),
     lines(entry.title, 'Where you left off'),
     icon('play'),
   );

@@ -3,7 +3,7 @@
 import { rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { explain } from '../../texts.js';
-import { h, iconButton, write } from '../../ui/dom.js';
+import { button, h, write } from '../../ui/dom.js';
 import { drawing, ring } from '../../ui/icons.js';
 import { dialog } from '../../ui/overlays.js';
 
@@ -50,7 +50,7 @@ export function reactionBadge(kind) {
   return badge;
 }
 
-export const reactButton = () => iconButton('smile', 'React', openReactions, { id: 'react' });
+export const reactButton = () => button('React', openReactions, { id: 'react', glyph: 'smile', title: 'React' });
 
 function openReactions() {
   const state = h(

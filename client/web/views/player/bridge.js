@@ -122,7 +122,7 @@ class DeviceRow {
   show(device, via) {
     [this.device, this.#via] = [device, via];
     const { name, state, on, volume, delay_ms: delayMs, problem } = device;
-    const step = device.in_step ? 'In step' : 'Not in step';
+    const step = device.in_step ? 'In sync' : 'Not in sync';
     const label = lines(
       name,
       STATES[state] ?? state,

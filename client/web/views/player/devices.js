@@ -5,8 +5,9 @@ import { changed, offline, player } from '../../state/app.js';
 import { decks } from '../../state/deck.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
-import { sound as texts } from '../../texts.js';
+import { speakerName, sound as texts } from '../../texts.js';
 import { button, h, lines, live } from '../../ui/dom.js';
+import { capital } from '../../ui/format.js';
 import { toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { attempt, dialog } from '../../ui/overlays.js';
@@ -102,7 +103,7 @@ function thisDevice() {
     'li',
     soundsHere() ? 'row current' : 'row',
     icon('speaker'),
-    lines('This device', soundsHere() ? 'Sound is on' : 'Remote only'),
+    lines('This device', soundsHere() ? 'Sound is on' : 'Silent'),
     actions,
   );
 }
@@ -110,11 +111,18 @@ function thisDevice() {
 /** @param {import('../../sound/speaker.js').SpeakerRow} row */
 function otherDevice({ id, name, sounds, room, volume, asked_room: askedRoom }) {
   const isOn = sounds && room === visit.code;
-  const slider = h('input', { type: 'range', id: `volume-${id}`, value: `${volume}`, ariaLabel: `Volume of ${name}` });
+  const shown = speakerName(name);
+  const slider = h('input', { type: 'range', id: `volume-${id}`, value: `${volume}`, ariaLabel: `Volume of ${shown}` });
   slider.onchange = () => sound.speaker?.setVolume(id, slider.valueAsNumber, false);
   const state = isOn ? 'Sound is on' : askedRoom ? 'Getting ready…' : sounds ? 'In another room' : 'Silent';
   const actions = isOn
     ? [slider, button('Stop', () => sound.speaker?.stop(id))]
     : button('Play there', () => sound.speaker?.send(id));
-  return h('li', isOn ? 'row current' : 'row', icon('speaker'), lines(name, state), actions);
+  return h(
+    'li',
+    isOn ? 'row current' : 'row',
+    icon('speaker'),
+    lines(shown === name ? name : capital(shown), state),
+    actions,
+  );
 }

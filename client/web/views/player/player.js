@@ -7,7 +7,8 @@ import { deck, decks } from '../../state/deck.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
-import { button, h, iconButton, live, write } from '../../ui/dom.js';
+import { h, iconButton, live, write } from '../../ui/dom.js';
+import { icon } from '../../ui/icons.js';
 import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { activity, origin } from '../room/status.js';
@@ -147,8 +148,14 @@ function voteButton() {
   const { by, needed } = visit.state.votes;
   const hasVoted = by.some((person) => visit.room?.isYou(person));
   const withdraw = () => attempt(async () => (await lazy.edits()).withdrawVote());
-  const label = by.length > 0 ? `Skip · ${by.length} of ${needed}` : 'Vote to skip';
-  return button(label, hasVoted ? withdraw : () => control('vote'), { id: 'vote', ariaPressed: `${hasVoted}` });
+  const onclick = hasVoted ? withdraw : () => control('vote');
+  return h(
+    'button',
+    { id: 'vote', className: 'plain', ariaPressed: `${hasVoted}`, onclick },
+    icon('skip'),
+    h('span', 'label', 'Vote to skip'),
+    by.length > 0 && `${by.length} of ${needed}`,
+  );
 }
 
 /** The volume is that of the device that sounds. */

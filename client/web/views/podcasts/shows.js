@@ -91,7 +91,7 @@ export async function startedTiles() {
   for (const episode of (await list('started', 6)).episodes) {
     const { song } = episode;
     if (tiles.size === 2 || tiles.has(song.album_id)) continue;
-    const parts = [cover({ ...song, type: 'podcasts' }), lines(song.title, remaining(episode), song.album)];
+    const parts = [cover({ ...song, type: 'podcasts' }, 'medium'), lines(song.title, remaining(episode), song.album)];
     tiles.set(song.album_id, link(pathOf({ type: 'episode', id: song.id }), 'tile', parts));
   }
   return tiles;

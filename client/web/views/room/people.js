@@ -58,7 +58,7 @@ function here() {
   const { total = 0, listeners = [] } = visit.room?.here ?? {};
   const rows = listeners.map(({ user, device, state, bound_ns: boundNs }) => {
     const label = stepLabel(state, boundNs);
-    const step = h('span', 'state', label.text);
+    const step = h('span', { className: 'state', title: label.title ?? '' }, label.text);
     step.dataset.state = label.state;
     return h('li', 'row', avatar(user), lines(user, device), step);
   });

@@ -6,7 +6,7 @@ import { command } from '../../state/commands.js';
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
 import { button, h, lines, live, section } from '../../ui/dom.js';
-import { ROLES } from '../../ui/format.js';
+import { counted, ROLES } from '../../ui/format.js';
 import { ask, field, select, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm } from '../../ui/overlays.js';
 import { editRegions } from '../account/regions.js';
@@ -47,13 +47,19 @@ export async function settingsView({ signal }) {
         lines(visit.state?.name, `Code ${visit.code}`),
         visit.may('manage') && button('Rename', rename, { id: 'rename-room' }),
       ),
-      h('fieldset', { disabled: !visit.may('manage') }, rules(library() ?? first)),
+      ...(visit.may('manage') ? rules(library() ?? first) : [summary(library() ?? first)]),
       region(first.region),
       links,
       h('div', 'actions', exits()),
     ],
   );
-  return h('div', 'view narrow', h('h1', 'unseen', 'Room settings'), roomTabs('/settings'), parts);
+  return h(
+    'div',
+    'view narrow',
+    h('h1', 'unseen', visit.may('manage') ? 'Room settings' : 'About the room'),
+    roomTabs('/settings'),
+    parts,
+  );
 }
 
 /** @param {string} title @param {...(HTMLElement | HTMLElement[] | false)} settings */
@@ -80,6 +86,24 @@ function region(name) {
   const edit = () => editRegions({ type: 'room', id: visit.code, title: visit.state?.name ?? '', regions: [name] });
   const change = nodes.person?.kind === 'operator' && button('Change', edit, { id: 'room-region' });
   return (name || change) && group('Region', h('div', 'setting', h('span', '', name || 'None'), change));
+}
+
+/** For people who cannot change the rules: only those that affect their requests. @param {RoomLibrary} library */
+function summary(library) {
+  const values = visit.state?.settings ?? {};
+  const allowed = Object.entries(GUESTS_MAY).flatMap(([name, label]) => (values[name] === 'on' ? [label] : []));
+  if (library.guests_search) allowed.unshift('Search the library');
+  const waitingMax = Number(values.waiting);
+  const sentences = [
+    allowed.length > 0 && `Guests may ${new Intl.ListFormat('en').format(allowed).toLowerCase()}.`,
+    waitingMax > 0 && `Each guest may have ${counted(waitingMax, 'song')} waiting.`,
+    values['fair-turns'] === 'on' && 'People take turns in the queue.',
+    values['listeners-vote'] === 'on' && 'Listeners can vote to skip a song.',
+    library.autoplay && 'Autoplay continues when the queue ends.',
+    library.exclude_explicit && 'Songs tagged explicit are excluded.',
+  ];
+  const rows = sentences.flatMap((text) => (text ? [h('p', 'setting', text)] : []));
+  return rows.length > 0 && group('Rules', rows);
 }
 
 /** @param {RoomLibrary} library */

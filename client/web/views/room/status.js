@@ -16,12 +16,18 @@ export const notices = h('div', { id: 'notices' });
 /** A bound in milliseconds, rounded up. @param {number} ns */
 export const boundMs = (ns) => (ns < 5e6 ? Math.ceil(ns / 1e5) / 10 : Math.ceil(ns / 1e6));
 
-/** The text for a device's state, and the state that colours it. @param {string} state @param {number | null} boundNs */
+/**
+ * The text for a device's state, the state that colours it, and the measurement as a tooltip.
+ * @param {string} state
+ * @param {number | null} boundNs
+ * @returns {{state: string, text: string, title?: string}}
+ */
 export function stepLabel(state, boundNs) {
   if (state !== 'playing' || !boundNs)
     return { state, text: Object.hasOwn(sound.states, state) ? sound.states[state] : state };
-  const ms = boundMs(boundNs);
-  return boundNs > AUDIBLE_NS ? { state: 'out-of-step', text: sound.outOfStep(ms) } : { state, text: sound.inStep(ms) };
+  const title = sound.bound(boundMs(boundNs));
+  if (boundNs > AUDIBLE_NS) return { state: 'out-of-step', text: sound.outOfStep, title };
+  return { state, text: sound.inStep, title };
 }
 
 /** Where the current song comes from. */
@@ -63,8 +69,8 @@ export function roomTabs(part) {
   const labels = {
     [base]: 'Queue',
     [`${base}/played`]: 'Played',
-    [`${base}/people`]: 'People',
-    [`${base}/settings`]: 'Settings',
+    [`${base}/people`]: 'Who’s here',
+    [`${base}/settings`]: visit.may('manage') ? 'Settings' : 'About',
   };
   return chips(labels, base + part);
 }

@@ -1,0 +1,79 @@
+// The tabs of a phone and the sidebar of a desktop. The sidebar gives its free height to playlists.
+
+import { currentPath } from '../state/address.js';
+import { events, hasAccount, isAdmitted, isGuest, nodes, offline, rpc } from '../state/app.js';
+import { queuePath } from '../state/deck.js';
+import { visit } from '../state/visit.js';
+import { cover } from '../ui/cover.js';
+import { fill, h, iconButton, lines, link, live } from '../ui/dom.js';
+import { icon } from '../ui/icons.js';
+import { attempt } from '../ui/overlays.js';
+import { lazy } from './lazy.js';
+
+/** The views that have the library's tabs. */
+const LIBRARY_PATHS = /^\/library|^\/(mix|podcasts|downloads)$/;
+
+export function navigation() {
+  const key = () => [currentPath(), queuePath(), visit.code, visit.isJam, nodes.person];
+  return h(
+    'nav',
+    { ariaLabel: 'Main' },
+    link('/', 'brand desktop', h('span', 'logo', icon('jam')), 'Jam'),
+    live(undefined, key, mainTabs),
+    live(undefined, () => [nodes.person?.id, offline.isOn], playlists),
+    live(undefined, key, minorTabs, h('div', 'minor desktop')),
+  );
+}
+
+/** @param {import('../ui/dom.js').IconName} glyph @param {string} label @param {string} path */
+function tab(glyph, label, path, isCurrent = currentPath() === path) {
+  const more = { id: `tab-${glyph}`, ariaCurrent: isCurrent ? 'page' : null };
+  return Object.assign(link(path, 'tab', icon(glyph), label), more);
+}
+
+const mainTabs = () => [
+  (!isGuest() || !visit.code) && tab('home', 'Home', '/'),
+  tab('search', 'Search', '/search'),
+  tab('library', 'Library', '/library', LIBRARY_PATHS.test(currentPath())),
+  queuePath() && tab('queue', 'Queue', queuePath()),
+  visit.isJam && tab('people', 'Who’s here', `/j/${visit.code}/people`),
+];
+
+/** A phone has these on Home and under the account. */
+const minorTabs = () => [
+  !isGuest() && tab('history', 'History', '/history'),
+  !isGuest() && tab('stats', 'Statistics', '/stats'),
+  hasAccount() && tab('artist', 'Friends', '/people'),
+  nodes.person?.kind === 'operator' && tab('server', 'Server', '/server'),
+];
+
+const shortlist = h('div', 'shortlist');
+events.addEventListener('playlists', loadPlaylists);
+
+async function loadPlaylists() {
+  if (!isAdmitted() || isGuest()) return;
+  // The library's view of playlists reports errors.
+  const found = await rpc('Playlists/List').catch(() => null);
+  if (found)
+    fill(
+      shortlist,
+      found.playlists.map(({ row }) => link(`/playlist/${row.id}`, 'row', cover(row), lines(row.title, row.artist))),
+    );
+}
+
+function playlists() {
+  if (isGuest()) return null;
+  loadPlaylists();
+  const create = () => attempt(async () => (await lazy.menu()).newPlaylist());
+  const title = 'Liked songs';
+  const likes = link('/playlist/likes', 'row', cover({ type: 'playlist', id: 'likes', title }), lines(title));
+  return [
+    h(
+      'div',
+      'heading desktop',
+      link('/library/playlists', 'eyebrow quiet', 'Playlists'),
+      iconButton('add', 'New playlist', create, { disabled: offline.isOn }),
+    ),
+    h('div', 'playlists desktop', Object.assign(likes, { id: 'tab-heart' }), shortlist),
+  ];
+}
