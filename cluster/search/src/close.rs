@@ -126,7 +126,12 @@ impl CloseScore {
             && 3 * matched.weight >= 2 * missing.weight;
         let is_most_of_query =
             typed > 0 && matched.words >= 2 * missing.words && matched.weight > missing.weight;
-        let is_loose = is_whole_title || is_half_title || is_most_of_query;
+        // Only the artist was typed, with other words in place of some of theirs.
+        let is_misnamed_artist = used & !artist == 0
+            && (1..=matched.words).contains(&missing.words)
+            && (artist & !used & self.gaps).count_ones() >= u32::from(missing.words)
+            && 3 * matched.weight >= 2 * missing.weight;
+        let is_loose = is_whole_title || is_half_title || is_most_of_query || is_misnamed_artist;
         let is_close = self.has_all || is_near || is_loose && closeness == Closeness::Loose;
         (self.has_name && is_close || is_coincidence).then(|| {
             self.total

@@ -128,11 +128,14 @@ impl<'a> Search<'a> {
     fn add_close(&mut self, full: &Slots) -> usize {
         let Some((several, any)) = self.close_candidates() else { return 0 };
         let (entries, mut scores) = (&self.index.entries[..], Vec::new());
+        let is_pair = self.query.words.iter().filter(|word| !word.is_optional).count() == 2;
         let candidates = any.without(full).union(&self.coincidences).number(|slot| {
             let entry = &entries[slot];
-            // With a "the", one word can be half of a title of three.
-            let is_enough =
-                several.contains(slot) || (entry.names & Field::TITLE.mask()).count_ones() <= 3;
+            // With a "the", one word can be half of a name of three.
+            let words = |field: Field| (entry.names & field.mask()).count_ones();
+            let is_enough = several.contains(slot)
+                || words(Field::TITLE) <= 3
+                || is_pair && (2..=3).contains(&words(Field::ARTIST));
             let bias = is_enough.then(|| self.options.rule(entry)?.close_bias).flatten();
             scores.extend(bias.map(|bias| CloseScore::new(slot as u32, entry.names, bias)));
             bias.is_some()

@@ -81,6 +81,15 @@ fn a_further_or_differing_word_gives_a_close_match() {
 }
 
 #[test]
+fn an_artist_with_one_differing_word_finds_their_songs() {
+    let loose = options(Closeness::Loose);
+    assert_eq!(found("kordeelya winterbourne", loose), ["~Driftwood"]);
+    assert_eq!(found("gold koste", loose), ["~Lanterns Were Mine Tonight"]);
+    assert_eq!(found("winterbourne zebra", loose), [""; 0]);
+    assert_eq!(found("gold koste", options(Closeness::Near)), [""; 0]);
+}
+
+#[test]
 fn a_possessive_names_the_composer() {
     let mut index = Index::default();
     let songs = [
