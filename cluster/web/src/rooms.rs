@@ -103,6 +103,11 @@ pub async fn queue(
             let mut view = json!(EntryView::of(shard, room, it));
             view["index"] = json!(index);
             view["before_ms"] = json!(before_ms);
+            if history {
+                let origin = shard.origin_of(room.code(), it);
+                view["requested"] = json!(!origin.by.is_empty());
+                view["list"] = json!(origin.list);
+            }
             view
         });
         json!({"entries": Value::from_iter(page), "total": all.len()})

@@ -13,7 +13,7 @@ import { reactButton } from './reactions.js';
 
 const BUZZ_MS = [120, 80, 120];
 
-/** The recap of the jam that this browser was in last, which may be closed by now. @type {{code: string, name: string, id: string} | null} */
+/** The recap of the jam that this browser was in last, unless that jam goes on. It may be closed by now. @type {{code: string, name: string, id: string} | null} */
 let offered = null;
 
 const isAtParty = () => visit.isJam && !visit.isWall;
@@ -32,7 +32,7 @@ export function startParty() {
   // Unlike `draw`, this also fires in a pocket.
   events.addEventListener('tick', () => {
     if (isAtParty() && recall('party') !== visit.code) keep('party', visit.code);
-    if (isNewRecap([visit.code, visit.state?.recap_unix, !visit.state])) findRecap();
+    if (isNewRecap([visit.code, visit.state?.recap_unix, visit.state?.requests_closed, !visit.state])) findRecap();
     if (isNewNext([ownNext()?.entry]) && ownNext() && navigator.userActivation?.hasBeenActive)
       navigator.vibrate?.(BUZZ_MS);
   });
@@ -54,10 +54,11 @@ let searches = 0;
 
 async function findRecap() {
   const [code, own] = [recall('party') ?? '', ++searches];
-  const mayExist = code && (code !== visit.code || visit.state?.recap_unix);
+  const mayExist = code && (code !== visit.code || visit.state?.requests_closed);
   const reply = mayExist ? await rpc('Party/Recap', { room: code }).catch(forgetIfRefused) : null;
   if (own !== searches) return;
-  offered = reply?.recap ? { code, name: reply.recap.name, id: `${code} ${reply.recap.called_unix}` } : null;
+  const recap = !reply?.is_running && reply?.recap;
+  offered = recap ? { code, name: recap.name, id: `${code} ${recap.called_unix}` } : null;
   changed();
 }
 

@@ -81,10 +81,11 @@ impl Party for PartyService {
         expect_level(&state)?;
         let (viewer, user) = (viewer(&state, &who, "")?, User::new(who.person(), &asked.user));
         let requests_closed = state.are_requests_closed(&code);
+        let is_running = !requests_closed && state.room(&code).is_some();
         let new_evening = state.is_new_evening(&code, self.changes.people.now_unix());
         let recap =
             self.changes.compute(move || views::recap(&state, &viewer, &user, &code)).await??;
-        Ok(Response::new(wire::RecapReply { recap, requests_closed, new_evening }))
+        Ok(Response::new(wire::RecapReply { recap, requests_closed, new_evening, is_running }))
     }
 
     async fn add_wish(&self, request: Request<wire::AddWishRequest>) -> Reply<wire::AddWishReply> {

@@ -197,5 +197,9 @@ fn open_requests(shard: &mut Shard, repeat: Repeat, now_unix: i64, act: Act<'_>)
     if let Some(Ok((more, _))) = restored {
         events.extend(more);
     }
+    // The room may have been paused during the silence, such as by a host that quit.
+    if is_over && shard.level >= FeatureLevel::CONTROLS && !shard.rooms[code].is_playing() {
+        events.push(shard.append(code, EventKind::Played, by, times));
+    }
     events
 }

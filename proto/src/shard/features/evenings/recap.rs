@@ -7,7 +7,7 @@ use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::shard::{Shard, Times};
-use crate::wire::log::v1::{RecapReader, SetListSong, StoredRecap};
+use crate::wire::log::v1::{RecapReader, SetListSong, StoredEvening, StoredRecap};
 
 impl Shard {
     /// When the last song of a room's recap was called, in Unix seconds. `None`: it has no recap.
@@ -109,13 +109,31 @@ pub(super) fn make_recap(
     });
     songs.iter_mut().for_each(|song| song.ended = song.ended.or(Some(at.0)));
     songs.extend(last);
-    StoredRecap { name: room.name().to_owned(), called_unix, songs, readers: Vec::new() }
+    recap_of(room.name(), called_unix, songs)
+}
+
+/// A recap may outlast the playlists that were played, so it does not name them.
+fn recap_of(name: &str, called_unix: i64, mut songs: Vec<SetListSong>) -> StoredRecap {
+    songs.iter_mut().for_each(|song| song.list.clear());
+    StoredRecap { name: name.to_owned(), called_unix, songs, readers: Vec::new() }
+}
+
+/// The recap of a room that is closing. If the music went on after the last song, it has the whole set list.
+fn final_recap(shard: &Shard, code: &RoomCode, evening: &StoredEvening) -> Option<StoredRecap> {
+    let recap = evening.recap.as_ref()?;
+    let latest = |songs: &[SetListSong]| songs.last().map(|song| song.began);
+    if shard.level < FeatureLevel::CONTROLS || latest(&evening.songs) <= latest(&recap.songs) {
+        return Some(recap.clone());
+    }
+    // Closing carries no date, but the reports of plays do.
+    let ended_unix = recap.called_unix.max(evening.heard_unix);
+    Some(recap_of(shard.rooms[code].name(), ended_unix, evening.songs.clone()))
 }
 
 /// Reduces the evening of a room that is closing to its recap. Its members can still read the part that they could see.
 pub(super) fn keep_only_recap(shard: &mut Shard, code: &RoomCode) {
-    let recap = shard.features.evenings.remove(code).and_then(|evening| evening.recap.clone());
-    let Some(mut recap) = recap else { return };
+    let Some(evening) = shard.features.evenings.remove(code) else { return };
+    let Some(mut recap) = final_recap(shard, code, &evening) else { return };
     for (member, _) in shard.rooms[code].members() {
         let first_song = songs_before_arrival(shard, member.id(), code, &recap) as u32;
         recap.readers.push(RecapReader { person: User::of(member).to_string(), first_song });

@@ -21,6 +21,15 @@ const TEXT_BYTES_MAX: usize = 200;
 const DATED_EVERY_SECS: i64 = 60;
 
 impl Shard {
+    /// Who requested an entry, or which list it came from. Both are empty if the set list has not recorded it.
+    #[doc(hidden)]
+    pub fn origin_of(&self, code: &RoomCode, entry: &Entry) -> SetListSong {
+        let evening = self.features.evenings.get(code);
+        let listed = evening.and_then(|it| it.songs.iter().rfind(|song| song.entry == entry.id.0));
+        // The stored order still has the songs that have ended since the last event.
+        listed.cloned().unwrap_or_else(|| set_list_song(self, code, entry, SharedTime(0)))
+    }
+
     /// Follows an event just before it is appended.
     pub(in crate::shard) fn follow_evening(
         &mut self,
@@ -135,6 +144,9 @@ pub(super) fn set_list_song(
     // In an order, an entry without a row has come again by repeat.
     let is_request = row.as_ref().map_or(order.is_none(), |row| row.id.key().is_none());
     let by = Some(&entry.added_by).filter(|by| is_request && !by.is_automatic());
+    let is_of_list = order.and_then(|it| it.row_of(entry.id)?.key()).is_some();
+    let list = order.and_then(|it| it.list());
+    let list = list.filter(|_| is_of_list && shard.level >= FeatureLevel::CONTROLS);
     let of_track = || shard.library.items_of(entry.track).next().map(|item| item.id);
     SetListSong {
         entry: entry.id.0,
@@ -148,6 +160,7 @@ pub(super) fn set_list_song(
         length_ms: (entry.length().as_nanos() / 1_000_000) as u64,
         by: by.map(|by| User::of(by).to_string()).unwrap_or_default(),
         upvotes: row.map_or(0, |row| row.upvotes.len() as u32),
+        list: list.map(|list| shortened(&list.plan.title)).unwrap_or_default(),
     }
 }
 

@@ -153,3 +153,21 @@ fn a_machine_that_joins_the_new_cluster_regains_its_account() {
     assert_eq!(apply(login), Outcome::People(Ok(())));
     assert_eq!(operators(&shard), [OPERATOR, TOM]);
 }
+
+#[test]
+fn closing_a_party_that_went_on_after_its_last_song_completes_the_recap() {
+    for (level, expected) in [(FeatureLevel::TRUST, vec![1]), (FeatureLevel::CONTROLS, vec![1, 9])]
+    {
+        let mut catalog = Catalog::before_the_party();
+        catalog.0.apply(Op::RaiseLevel(log::RaiseLevel { level: level.0 }));
+        catalog.play_library(vec![1, 9]);
+        catalog.0.now_secs += 10;
+        catalog.set_last_song(true, DAY);
+        catalog.0.now_secs += 700;
+        catalog.set_last_song(false, DAY + 700);
+        catalog.0.now_secs += 10;
+        assert_eq!(catalog.recap_of(BOB), [1]);
+        catalog.0.does(BOB, Command::Close);
+        assert_eq!(catalog.recap_of(BOB), expected);
+    }
+}
