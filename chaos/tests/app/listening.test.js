@@ -193,7 +193,8 @@ test('a song that was listed while its folder was offline can be added once that
   await sam.go('/search?q=late+arrival');
   await sam.says('#found li', 'Its folder is offline');
   await sam.tap('#found .plus', 'Late Arrival');
-  await sam.says('#found .answer', 'offline');
+  await sam.says('#found .answer', 'Not added');
+  await sam.says('#toast', 'offline');
   renameSync(away, server.music);
   scan();
   await isIn(state);

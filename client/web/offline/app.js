@@ -7,14 +7,13 @@ import { currentPath, go } from '../state/address.js';
 import { events, nodes, offline, rpc } from '../state/app.js';
 import { h } from '../ui/dom.js';
 import { ask, select } from '../ui/forms.js';
-import { toast } from '../ui/overlays.js';
 import { insist, stayOfflineUntil, watchConnection } from './connection.js';
 import { add, exclusively, progress, update } from './downloads.js';
 import { sendPlays } from './plays.js';
 import { removeShell, saveShell } from './shell-copy.js';
 import { load, transact } from './store.js';
 import { playsOpus } from './transfer.js';
-import { downloadsView, isSupported, UNSUPPORTED } from './view.js';
+import { downloadsView } from './view.js';
 
 export { downloadsView };
 
@@ -94,7 +93,6 @@ async function checkIn() {
 
 /** @param {{id: string, title: string}} row */
 export function askToDownload({ id, title }) {
-  if (!isSupported()) return toast(UNSUPPORTED);
   const qualities = playsOpus() ? QUALITIES : { 0: QUALITIES[0] };
   const quality = select(qualities, recall('download-quality') ?? '160', { name: 'kbps', id: 'download-quality' });
   ask(`Download ${title}`, 'Download', [h('label', 'field', 'Quality', quality)], async ({ kbps }) => {

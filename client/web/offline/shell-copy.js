@@ -5,6 +5,9 @@ import { BASE } from '../net/base.js';
 const CACHE = `jam${BASE}`;
 const INDEX = `${BASE}/web/app/files.json`;
 
+/** Whether this page can keep downloads. */
+export const isSupported = () => 'serviceWorker' in navigator && 'locks' in navigator;
+
 /** Fetches all files if the node has another version. A failure leaves the earlier copy whole. */
 export async function saveShell() {
   await navigator.serviceWorker.register(`${BASE}/web/app/offline/worker.js`, { scope: `${BASE}/` });

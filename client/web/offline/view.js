@@ -11,14 +11,13 @@ import { empty } from '../ui/states.js';
 import { pathOf } from '../views/library/rows.js';
 import { listRow } from './catalog.js';
 import { bytesMax, pause, progress, remove, setBytesMax, update } from './downloads.js';
+import { isSupported } from './shell-copy.js';
 import { load, playable, stored, usedBytes } from './store.js';
 
 /** @import {List} from './store.js' */
 
 const LIMITS = [1e8, 5e8, 1e9, 2e9, 5e9, 1e10, 2e10, 5e10, 1e11];
-export const UNSUPPORTED = 'Downloads need an HTTPS address, and a browser window that is not private.';
-
-export const isSupported = () => 'serviceWorker' in navigator && 'locks' in navigator;
+const UNSUPPORTED = 'Downloads need an HTTPS address, and a browser window that is not private.';
 
 /** @param {number} bytes */
 const size = (bytes) => (bytes < 1e9 ? `${+(bytes / 1e6).toFixed(1)} MB` : `${+(bytes / 1e9).toFixed(1)} GB`);

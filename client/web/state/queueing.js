@@ -5,15 +5,16 @@ import { counted } from '../ui/format.js';
 import { confirm, toast } from '../ui/overlays.js';
 import { nodes, watch } from './app.js';
 import { resolve } from './catalog.js';
-import { command } from './commands.js';
+import { command, control } from './commands.js';
 import { editOrder, findRequest, nullIfLevelNeeded, showOrder, waitOf, watchOrder } from './order.js';
 import { rpcWhenPrepared } from './preparing.js';
 import { ensureRoom } from './rooms.js';
 import { visit } from './visit.js';
 
+/** @import {Failure} from '../api.js' */
 /** @import {Among, Row} from '../types.js' */
 /** @import {Waiting} from './order.js' */
-/** @typedef {Omit<import('../calls.js').Request<'Library/Queue'>, 'when'> & {when?: 'now' | 'next' | 'end'}} Placement */
+/** @typedef {Omit<import('../calls.js').Request<'Library/Queue'>, 'when'> & {when?: import('./adding.js').When}} Placement */
 /** @typedef {Partial<import('../wire.js').QueueReply> & {entry: number}} Queued */
 /** @typedef {(text: string) => boolean} Say Shows an outcome on a song's row. False: the row has left the page. */
 
@@ -46,28 +47,49 @@ export async function enqueue(row, { when = 'end', ...more } = {}) {
   if (room !== visit.room) return reply;
   if (isTrack && when === 'now' && !wasEmpty) await command({ kind: 'jump', entry: reply.entry });
   else if (wasEmpty && !visit.isPlaying && room.may('pause')) await command({ kind: 'play', entry: reply.entry });
+  else if (when === 'list' && !visit.isPlaying) await control('play');
   return reply;
 }
 
 /** Queues for a tap, and reports the outcome. @param {Row} row @param {Placement & {among?: Among}} placement @param {Say} [say] */
 export async function submit(row, { among, ...placement } = {}, say = () => false) {
   try {
-    if (placement.when === 'now' || row.id === 'library') {
+    if (placement.when === 'now' || placement.when === 'list') {
+      const isNow = placement.when === 'now' || !visit.current;
       tell(say, 'Starting…');
-      if (!(among && (await playAmong(row, among)))) announce(await enqueue(row, placement), placement.when === 'now');
+      if (!(among && (await playAmong(row, among)))) announce(await enqueue(row, placement), isNow);
       tell(say, '');
     } else if (row.type !== 'song') await requestAll(row, placement);
     else if (await isWanted(row, placement, say)) await requestSong(row, placement, say);
   } catch (failure) {
-    tell(say, explainCommand(failure));
-    toast(explainCommand(failure));
+    await report(/** @type {Failure} */ (failure), say);
   }
+}
+
+/** A row has space for a few words, so a longer reason goes into a toast. @param {Failure} failure @param {Say} say */
+async function report(failure, say) {
+  const limit = failure.code === 'limit' && failure.message.match(/^a guest may have (\d+) waiting/)?.[1];
+  if (!limit) {
+    tell(say, failure.outcome === 'unknown' ? 'No answer' : 'Not added');
+    toast(explainCommand(failure));
+    return;
+  }
+  // The host may have lowered the limit since they were added.
+  const own = (await showOrder(0, CHOSEN.page)).rows.filter((row) => row.own && row.section === 'request');
+  const text = `You have ${Math.max(Number(limit), own.length)} waiting`;
+  if (!tell(say, text)) toast(`${text}. Add more once yours have played.`);
+}
+
+/** What the room's list has to wait for. */
+export function aheadOfList() {
+  const isRequest = (/** @type {{entry: number}} */ { entry }) => !visit.state?.list?.entries.includes(entry);
+  return visit.entries.slice(1).some(isRequest) ? 'the requests' : 'this song';
 }
 
 /** @param {Queued} reply @param {boolean} isNow */
 function announce({ title = 'the list', replaced }, isNow, limit = '') {
   const instead = replaced && replaced !== title ? ` instead of ${replaced}` : '';
-  if (!isNow) toast(`Playing ${title} after the requests${instead && `,${instead}`}`);
+  if (!isNow) toast(`Playing ${title} after ${aheadOfList()}${instead && `,${instead}`}`);
   else if (instead || limit) toast(`Playing ${title}${instead}${limit}`);
 }
 

@@ -1,9 +1,8 @@
 // The whole library by albums, artists, songs, genres or playlists.
 
-import { add, mayAdd } from '../../state/adding.js';
+import { add, mayAdd, whenListsPlay } from '../../state/adding.js';
 import { isGuest, nodes, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
-import { visit } from '../../state/visit.js';
 import { button, chips, h, heading, iconButton, link } from '../../ui/dom.js';
 import { capital } from '../../ui/format.js';
 import { empty } from '../../ui/states.js';
@@ -46,7 +45,7 @@ export function libraryTabs(current) {
 }
 
 export const shuffleLibrary = () =>
-  add({ type: 'library', id: 'library', title: 'the library' }, { when: visit.isJam ? 'end' : 'now', shuffle: true });
+  add({ type: 'library', id: 'library', title: 'the library' }, { when: whenListsPlay(), shuffle: true });
 
 /** @param {import('../../types.js').Context} context */
 export async function browseView(context) {
@@ -62,7 +61,7 @@ export async function browseView(context) {
     source: type === 'playlist' ? playlists() : undefined,
     empty: () => nothing(type),
   }).start();
-  const shuffle = type === 'song' ? () => list.play(visit.isJam ? 'end' : 'now', true) : shuffleLibrary;
+  const shuffle = type === 'song' ? () => list.play(whenListsPlay(), true) : shuffleLibrary;
   const create =
     type === 'playlist' && button('New playlist', () => newPlaylist(), { glyph: 'add', id: 'create-playlist' });
   return h(

@@ -27,7 +27,7 @@ export async function loadRows(source, most) {
   return rows;
 }
 
-/** Uploads that are not in the library cannot be part of a list, and are added one by one. @param {Row[]} songs @param {'now' | 'next' | 'end'} when */
+/** Uploads that are not in the library cannot be part of a list, and are added one by one. @param {Row[]} songs @param {import('../../state/adding.js').When} when */
 export async function queueSongs(songs, when, name = 'Selected songs') {
   if (when === 'now') sound.listenIfAlone();
   const rows = await Promise.all(songs.map(resolve));
@@ -35,7 +35,7 @@ export async function queueSongs(songs, when, name = 'Selected songs') {
   const title = [...name.replace(/\p{Cc}/gu, ' ')].slice(0, TITLE_CHARS_MAX).join('');
   if (ids.length > 0) await add({ type: 'list', id: '', title }, { when, ids, title });
   for (const [at, row] of rows.filter(({ id }) => !ids.includes(id)).entries())
-    await add(row, { when: when === 'now' && at + ids.length > 0 ? 'end' : when });
+    await add(row, { when: when === 'list' || (when === 'now' && at + ids.length > 0) ? 'end' : when });
 }
 
 /** Its undo leaves alone what was liked before. @param {Row[]} songs @param {boolean} likes */

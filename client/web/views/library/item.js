@@ -1,16 +1,18 @@
 // The page of an album, an artist, a genre or a song.
 
-import { add, mayAdd, requesting } from '../../state/adding.js';
+import { add, mayAdd, requesting, whenListsPlay } from '../../state/adding.js';
 import { go } from '../../state/address.js';
 import { changes, isGuest, rpc, watch } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { loadLyrics } from '../../state/current.js';
 import { deck } from '../../state/deck.js';
+import { aheadOfList } from '../../state/queueing.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, dotted, fill, h, iconButton, link, section } from '../../ui/dom.js';
 import { counted, duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
+import { toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
 import { likeButton } from './likes.js';
 import { stars } from './ratings.js';
@@ -19,10 +21,13 @@ import { radioButton, similarPreview } from './similar.js';
 import { songsOf, topSongs } from './songs.js';
 
 /** @import {ArrangedList} from './arranged-list.js' */
+/** @import {When} from '../../state/adding.js' */
 /** @import {Row} from '../../types.js' */
 /** @import {Child} from '../../ui/dom.js' */
 
 const LONG_TITLE_CHARS = 24;
+/** Longer than a double album. Nobody means to request all of that. */
+const LONG_LIST_MS = 2 * 3_600_000;
 
 /** @param {import('../../types.js').Context} context */
 export async function itemView(context) {
@@ -110,29 +115,43 @@ async function albumShelf(title, within, except, role) {
 /** A banner with the ways to play its row. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions @param {ArrangedList} [songs] */
 export function hero(row, kind, details, actions, songs) {
   const size = [!!row.songs && counted(row.songs, 'song'), !!row.length_ms && duration(row.length_ms)];
-  const isList = row.type !== 'song';
-  const [isEmpty, plays] = [isList && !row.songs, !visit.isJam || (isList && visit.isDj)];
-  const when = plays ? 'now' : 'end';
-  /** @param {'now' | 'end'} when */
+  const isEmpty = row.type !== 'song' && !row.songs;
+  /** @type {Start} */
   const start = (when, shuffle = false) => (songs ? songs.play(when, shuffle) : add(row, { when, shuffle }));
-  const main = button(isList ? 'Add all' : 'Add', () => start(when), {
-    id: 'play-all',
-    className: 'primary large',
-    glyph: 'add',
-  });
-  if (plays)
-    showPlayback(
-      plays ? main : requesting(main),
-      () => isPlayingFrom(row) && !songs?.isRearranged,
-      () => start(when),
-    );
-  const play = !isEmpty &&
-    mayAdd(when) && [
-      main,
-      isList && requesting(iconButton('shuffle', plays ? 'Shuffle' : 'Add in random order', () => start(when, true))),
-      plays && visit.isJam && requesting(iconButton('add', 'Add all', () => start('end'), { id: 'add-all' })),
-    ];
-  return banner(row, kind, [...details, ...size], [...(play || []), !isEmpty && radioButton(row, true), ...actions]);
+  const plays = !visit.isJam || (row.type !== 'song' && visit.isDj);
+  const main = isEmpty ? [] : plays ? playButtons(row, start, songs) : requestButtons(row, start);
+  return banner(row, kind, [...details, ...size], [...main, !isEmpty && radioButton(row, true), ...actions]);
+}
+
+/** @typedef {(when: When, shuffle?: boolean) => unknown} Start */
+
+/** @param {Row} row @param {Start} start @param {ArrangedList} [songs] */
+function playButtons(row, start, songs) {
+  if (!mayAdd('now')) return [];
+  const main = h('button', { type: 'button', id: 'play-all', className: 'primary large' });
+  showPlayback(
+    main,
+    () => isPlayingFrom(row) && !songs?.isRearranged,
+    () => start(whenListsPlay()),
+  );
+  return [
+    main,
+    row.type !== 'song' && requesting(iconButton('shuffle', 'Shuffle', () => start(whenListsPlay(), true))),
+    visit.isJam && requesting(iconButton('add', 'Add all', () => start('end'), { id: 'add-all' })),
+  ];
+}
+
+/** @param {Row} row @param {Start} start */
+function requestButtons(row, start) {
+  if (!mayAdd()) return [];
+  const id = 'play-all';
+  const addAll = () => start('end');
+  const main = (/** @type {string} */ label) =>
+    requesting(button(label, addAll, { id, className: 'primary large', glyph: 'add' }));
+  if (row.type === 'song') return [main('Add')];
+  const random = requesting(iconButton('shuffle', 'Add in random order', () => start('end', true)));
+  if ((row.length_ms ?? 0) <= LONG_LIST_MS) return [main('Add all'), random];
+  return [h('span', 'strong', 'Choose songs below'), requesting(iconButton('add', 'Add all', addAll, { id })), random];
 }
 
 /** A room does not tell the id of a playlist, or of songs that were named one by one. @param {Row} row */
@@ -146,13 +165,28 @@ function isPlayingFrom({ type, id, title, album }) {
 let drawPlayback = () => {};
 watch(undefined, () => drawPlayback());
 
+/** Whether a jam plays something else before its list. */
+const isListWaiting = () =>
+  deck().isShared && deck().isPlaying && !visit.state?.list?.entries.includes(visit.current?.entry ?? 0);
+
 /** Makes a button pause and resume what it has started. @param {HTMLElement} element @param {() => boolean} isStarted @param {() => unknown} start */
 function showPlayback(element, isStarted, start) {
   const isNew = changes();
-  element.onclick = () => (isStarted() ? deck().toggle() : start());
+  /** @returns {{label: string, glyph: import('../../ui/dom.js').IconName, press: () => unknown}} */
+  const state = () => {
+    if (!isStarted()) return { label: 'Play', glyph: 'play', press: start };
+    // A second tap must not pause somebody's request.
+    if (isListWaiting()) {
+      const press = () => toast(`It plays after ${aheadOfList()}. The menu has “Play now”.`);
+      return { label: 'Queued', glyph: 'check', press };
+    }
+    const press = () => deck().toggle();
+    return deck().isPlaying ? { label: 'Pause', glyph: 'pause', press } : { label: 'Resume', glyph: 'play', press };
+  };
+  element.onclick = () => state().press();
   drawPlayback = () => {
-    const label = !isStarted() ? 'Play' : deck().isPlaying ? 'Pause' : 'Resume';
-    if (isNew(label)) fill(element, icon(label === 'Pause' ? 'pause' : 'play'), label);
+    const { label, glyph } = state();
+    if (isNew(label)) fill(element, icon(glyph), label);
   };
   drawPlayback();
 }

@@ -1,6 +1,7 @@
 // The one menu of a song, an album, an artist or a playlist.
 
-import { add, mayAdd } from '../../state/adding.js';
+import { isSupported } from '../../offline/shell-copy.js';
+import { add, mayAdd, whenListsPlay } from '../../state/adding.js';
 import { go } from '../../state/address.js';
 import { isGuest, nodes, rpc } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
@@ -48,6 +49,9 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
   /** @type {MenuItem[]} */
   const ways = queueing ?? [
     mayAdd('now') && ['play', 'Play now', () => add(row, { when: 'now' })],
+    row.type !== 'song' &&
+      whenListsPlay() === 'list' &&
+      mayAdd('list') && ['history', 'Play after the requests', () => add(row, { when: 'list' })],
     mayAdd('next') && ['skip', 'Play next', () => add(row, { when: 'next' })],
     mayAdd() && ['queue', 'Add to the queue', () => add(row)],
   ];
@@ -60,11 +64,12 @@ export async function itemMenu(event, given, { items = [], queueing } = {}) {
       : [
           ['add', 'Add to a playlist', () => choosePlaylist([row])],
           mayLike && ['heart', verbs[Number(liked)], () => setLiked(row, likes)],
-          (isItem(row) || /^(likes$|playlist-)/.test(row.id)) && [
-            'download',
-            'Download',
-            async () => (await lazy.offline()).askToDownload(row),
-          ],
+          isSupported() &&
+            (isItem(row) || /^(likes$|playlist-)/.test(row.id)) && [
+              'download',
+              'Download',
+              async () => (await lazy.offline()).askToDownload(row),
+            ],
           isItem(row) && stars(row),
         ],
     destinations(row),
