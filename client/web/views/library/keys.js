@@ -2,33 +2,33 @@
 
 import { VirtualList } from '../../ui/list.js';
 import { attempt } from '../../ui/overlays.js';
+import { controlsOf, itemOf } from '../../ui/roving.js';
 import { focusRow, lengthOf, positionOf } from './positions.js';
 import { selection } from './selection.js';
 
-/** @import {Position} from './positions.js' */
+/** @typedef {NonNullable<ReturnType<typeof itemOf>>} Item */
+/** @typedef {(() => unknown) | false | null | undefined} Action */
 
 /** How far Page Up and Page Down move, as a share of the window. */
 const PAGE_SHARE = 0.6;
+/** Of rows without a control, such as headings. Each may need a request. */
+const SKIPPED_MAX = 100;
 const FIELDS = '#search, #filter';
 
 /** @param {KeyboardEvent} event */
 export function handleKey(event) {
-  if (
-    event.defaultPrevented ||
-    event.altKey ||
-    event.isComposing ||
-    document.querySelector('dialog[open], #center[inert]')
-  )
-    return;
-  const action = actionOf(event);
+  if (event.defaultPrevented || event.altKey || event.isComposing) return;
+  const isCovered = document.querySelector('dialog[open], #center[inert]');
+  const action = (!isCovered && viewAction(event)) || itemAction(event);
   if (!action) return;
   event.preventDefault();
   attempt(action);
 }
 
-/** @param {KeyboardEvent} event @returns {(() => unknown) | false | null | undefined} */
-function actionOf({ key, target, ctrlKey, metaKey, shiftKey }) {
-  const [element, position] = [/** @type {HTMLElement} */ (target), positionOf(target)];
+/** Entering the lists of the view, and selecting in them. @param {KeyboardEvent} event @returns {Action} */
+function viewAction({ key, target, ctrlKey, metaKey }) {
+  const element = /** @type {HTMLElement} */ (target);
+  const position = positionOf(target);
   if (element.matches(FIELDS)) return ['ArrowDown', 'Enter'].includes(key) && (() => leaveField(element));
   if (element.closest('input, select, textarea, #panel')) return null;
   if (key === 'Escape') return selection.list && (() => selection.clear());
@@ -37,44 +37,67 @@ function actionOf({ key, target, ctrlKey, metaKey, shiftKey }) {
     const list = key === 'a' ? (position ?? firstInSight())?.list : null;
     return list?.querySelector('.song-row') && (() => selection.selectAll(list));
   }
-  if (!position) {
-    const first = key === 'ArrowDown' && element.matches('body, #view') && firstInSight();
-    return first && (() => focusRow(first.list, first.index));
-  }
-  if (key.toLowerCase() === 'x') return () => selection.toggle(position);
-  const step = stepOf(key, position);
-  return step !== undefined && (() => move(position, step, shiftKey));
+  if (key.toLowerCase() === 'a') return selection.list && (() => selection.showActions());
+  if (key.toLowerCase() === 'x') return position && (() => selection.toggle(position));
+  const first = key === 'ArrowDown' && element.matches('body, #view') && firstInSight();
+  return first && (() => focusRow(first.list, first.index));
 }
 
-/** @param {string} key @param {Position} position */
-function stepOf(key, { list, element }) {
-  // The cards that a shelf has no room for are hidden.
-  if (list.matches('.shelf')) return undefined;
-  const columns = VirtualList.of.get(list)?.columns ?? Math.round(list.clientWidth / element.clientWidth);
+/** In any list of the page. @param {KeyboardEvent} event @returns {Action} */
+function itemAction({ key, target, ctrlKey, metaKey, shiftKey }) {
+  const control = /** @type {HTMLElement} */ (target);
+  const item = itemOf(control);
+  if (!item || ctrlKey || metaKey || control.matches('input, select, textarea')) return null;
+  if (key.toLowerCase() === 'a')
+    return () => control.dispatchEvent(new MouseEvent('contextmenu', { bubbles: true, cancelable: true }));
+  const columns = columnsOf(item.list);
+  const sideways = { ArrowLeft: -1, ArrowRight: 1 }[key];
+  const controls = controlsOf(item.element);
+  const neighbour = sideways && controls[controls.indexOf(control) + sideways];
+  if (neighbour) return () => neighbour.focus();
+  // At the end of a row, one press too many must not seek.
+  if (sideways && columns === 1) return controls.length > 1 && (() => {});
+  const step = sideways ?? stepOf(key, item, columns);
+  return step !== undefined && (() => move(item, step, shiftKey && !!positionOf(control)));
+}
+
+/** @param {HTMLElement} list */
+function columnsOf(list) {
+  const virtual = VirtualList.of.get(list);
+  if (virtual) return virtual.columns;
+  const tops = [...list.children].map((item) => item.getBoundingClientRect().top);
+  return tops.filter((top) => top === tops[0]).length;
+}
+
+/** The cards that a shelf has no room for are hidden. @param {HTMLElement} list */
+const reachable = (list) => (list.matches('.shelf') ? columnsOf(list) : lengthOf(list));
+
+/** @param {string} key @param {Item} item @param {number} columns */
+function stepOf(key, { list, element }, columns) {
   const page = columns * Math.ceil((PAGE_SHARE * innerHeight) / element.clientHeight);
-  const sideways = columns > 1 && { ArrowLeft: -1, ArrowRight: 1 };
-  return {
-    ArrowUp: -columns,
-    ArrowDown: columns,
-    PageUp: -page,
-    PageDown: page,
-    Home: -Infinity,
-    End: Infinity,
-    ...sideways,
-  }[key];
+  const isOneLine = columns > 1 && columns >= reachable(list) && !VirtualList.of.has(list);
+  const vertical = !isOneLine && { ArrowUp: -columns, ArrowDown: columns, PageUp: -page, PageDown: page };
+  return { Home: -Infinity, End: Infinity, ...vertical }[key];
 }
 
-/** @param {Position} position @param {number} step @param {boolean} selects */
+/** @param {Item} item @param {number} step @param {boolean} selects */
 async function move({ list, index }, step, selects) {
-  let to = Math.max(0, Math.min(lengthOf(list) - 1, index + step));
-  // A disc's heading is passed over.
-  if (!(await focusRow(list, to))) {
-    to += to === 0 ? 1 : Math.sign(step);
-    await focusRow(list, to);
-  }
+  const length = reachable(list);
+  const aim = Math.max(0, Math.min(length - 1, index + step));
+  // Past rows without a control, or back from them at an end of the list.
+  const to =
+    (await focusFrom(list, aim, Math.sign(step), length)) ?? (await focusFrom(list, aim, -Math.sign(step), length));
+  if (to === null) return;
   if (selects) await selection.extend(list, to, index);
-  else if (to === index && step < 0 && Number.isFinite(step))
+  else if (to === index && step < 0 && Number.isFinite(step) && list.closest('#found, .arranged'))
     /** @type {HTMLElement | null} */ (document.querySelector(FIELDS))?.focus();
+}
+
+/** Resolves with the index of the first row that takes the focus. @param {HTMLElement} list @param {number} start @param {number} way @param {number} length */
+async function focusFrom(list, start, way, length) {
+  for (let index = start; index >= 0 && index < length && Math.abs(index - start) <= SKIPPED_MAX; index += way)
+    if (await focusRow(list, index)) return index;
+  return null;
 }
 
 function firstInSight() {

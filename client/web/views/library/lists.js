@@ -3,6 +3,7 @@
 import { changes, watch } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
 import { attempt } from '../../ui/overlays.js';
+import { startRoving } from '../../ui/roving.js';
 import { startDragging } from './dragging.js';
 import { handleKey } from './keys.js';
 import { positionOf } from './positions.js';
@@ -64,3 +65,4 @@ new MutationObserver(() => {
 }).observe(view, { childList: true, subtree: true });
 followRequests();
 startDragging(view);
+startRoving();

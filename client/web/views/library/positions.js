@@ -1,6 +1,7 @@
 // Rows by their index, in a plain list or in a virtual one, which has elements only for the rows in sight.
 
 import { VirtualList } from '../../ui/list.js';
+import { indexOf, mainControl } from '../../ui/roving.js';
 import { rowOf } from './rows.js';
 
 /** @import {ListedRow} from '../../types.js' */
@@ -10,12 +11,7 @@ export function positionOf(target) {
   const element = target instanceof Element ? target.closest('#view li') : null;
   const [row, list] = [element && rowOf.get(element), element?.parentElement];
   if (!element || !row || !list) return null;
-  return {
-    element,
-    row,
-    list,
-    index: element.ariaPosInSet ? Number(element.ariaPosInSet) - 1 : [...list.children].indexOf(element),
-  };
+  return { element, row, list, index: indexOf(element) };
 }
 
 /** @typedef {NonNullable<ReturnType<typeof positionOf>>} Position */
@@ -34,8 +30,8 @@ export async function rowAt(list, index) {
 
 /** Scrolls a row into sight, below any controls that stick to the top. False: it takes no focus. @param {HTMLElement} list @param {number} index */
 export async function focusRow(list, index, toTop = false) {
-  const [virtual, scroller] = [VirtualList.of.get(list), list.closest('.scroller')];
-  if (!scroller) return false;
+  const virtual = VirtualList.of.get(list);
+  const scroller = list.closest('.scroller, dialog, nav') ?? document.documentElement;
   const frame = scroller.getBoundingClientRect();
   const topPx = frame.top + (list.closest('.arranged, .view')?.querySelector(':scope > .sticky')?.clientHeight ?? 0);
   await virtual?.at(index);
@@ -49,9 +45,13 @@ export async function focusRow(list, index, toTop = false) {
   virtual?.draw();
   const element = virtual ? virtual.rows.get(index)?.element : list.children[index];
   if (!element) return false;
+  // A shelf scrolls sideways.
+  if (!virtual) element.scrollIntoView({ block: 'nearest', inline: 'nearest' });
   const { top, bottom } = element.getBoundingClientRect();
-  scroller.scrollTop += toTop || top < topPx ? top - topPx : Math.max(0, bottom - frame.bottom);
-  const target = /** @type {HTMLElement | null} */ (element.querySelector('a, button:enabled'));
+  // The index of letters is itself among the controls that stick.
+  if (!list.closest('.sticky'))
+    scroller.scrollTop += toTop || top < topPx ? top - topPx : Math.max(0, bottom - frame.bottom);
+  const target = mainControl(element);
   target?.focus({ preventScroll: true });
   return !!target;
 }

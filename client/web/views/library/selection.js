@@ -2,9 +2,11 @@
 
 import { mayAdd } from '../../state/adding.js';
 import { isGuest } from '../../state/app.js';
+import { visit } from '../../state/visit.js';
 import { fill, h, iconButton, write } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { attempt, menu, toast } from '../../ui/overlays.js';
+import { enter } from '../../ui/roving.js';
 import { deleteUploadsItem } from '../room/delete-upload.js';
 import { likeSongs, queueSongs, SONGS_MAX } from './bulk.js';
 import { choosePlaylist } from './collect.js';
@@ -32,6 +34,7 @@ class Selection {
   #version = 0;
   #count = h('b', { role: 'status' });
   #bar = h('section', { id: 'selection', ariaLabel: 'Selected songs' });
+  #more = iconButton('more', 'More', (event) => this.openMenu(event), { title: 'More (A)', ariaKeyShortcuts: 'A' });
 
   /** In the order of the list. */
   get songs() {
@@ -94,11 +97,17 @@ class Selection {
     return remove && this.#action(remove);
   }
 
+  /** Opens the menu at the bar, and leaves the focus to return to its row. */
+  showActions() {
+    this.#more.click();
+  }
+
   /** @param {MouseEvent} event */
   openMenu(event) {
     const { list, remove } = this;
     menu(event, counted(this.#chosen.size, 'song'), [
       ...this.#mainActions(),
+      visit.isJam && this.#playNow(),
       mayAdd('next') && ['skip', 'Play next', this.#action((songs) => queueSongs(songs, 'next'))],
       !isGuest() && ['heart', 'Like', this.#action((songs) => likeSongs(songs, true))],
       !isGuest() && ['heart', 'Unlike', this.#action((songs) => likeSongs(songs, false))],
@@ -108,10 +117,15 @@ class Selection {
     ]);
   }
 
-  /** @returns {MenuItem[]} */
+  /** @returns {MenuItem} */
+  #playNow() {
+    return mayAdd('now') && ['play', 'Play now', this.#action((songs) => queueSongs(songs, 'now'))];
+  }
+
+  /** In a jam, none of them cuts off a song. @returns {MenuItem[]} */
   #mainActions() {
     return [
-      mayAdd('now') && ['play', 'Play now', this.#action((songs) => queueSongs(songs, 'now'))],
+      !visit.isJam && this.#playNow(),
       mayAdd() && ['queue', 'Add to the queue', this.#action((songs) => queueSongs(songs, 'end'))],
       !isGuest() && ['add', 'Add to a playlist', () => choosePlaylist(this.songs, () => this.clear())],
     ];
@@ -137,6 +151,7 @@ class Selection {
   #changed() {
     this.draw();
     if (this.#chosen.size === 0) {
+      if (this.list && this.#bar.querySelector(':focus-visible')) enter(this.list);
       this.list = null;
       this.#bar.remove();
     } else if (!this.#bar.isConnected) {
@@ -147,7 +162,7 @@ class Selection {
         this.#mainActions().map(
           (item) => item && iconButton(item[0], item[1], () => attempt(item[2]), { className: 'labelled' }),
         ),
-        iconButton('more', 'More', (event) => this.openMenu(event)),
+        this.#more,
       );
       document.getElementById('view')?.after(this.#bar);
     }

@@ -33,7 +33,12 @@ const SHORTCUTS = {
 };
 
 /** library/keys.js handles these. */
-const LIST_KEYS = { '↑ ↓': ['Move through a list; with Shift, select'], X: ['Select a song'] };
+const LIST_KEYS = {
+  '↑ ↓': ['Move through a list; with Shift, select'],
+  '← →': ['In a list: move through a row’s buttons'],
+  X: ['Select a song'],
+  A: ['Actions for the selected songs, or for the row'],
+};
 
 export function showShortcuts() {
   dialog('Keyboard shortcuts', () =>
