@@ -119,7 +119,7 @@ test('the export has devices, likes and plays', async () => {
 test('a device is logged out from afar, and comes back with a changed password', async () => {
   await laptop.tap('#devices button');
   await phone.says('h1', 'You are logged out');
-  await laptop.tap('#change-password');
+  await laptop.tap('#change-password', 'Change: Password');
   await laptop.fill('#old', PASSWORD);
   await laptop.fill('#password', 'another horse\n');
   await laptop.says('#toast', 'Password changed');

@@ -24,7 +24,12 @@ export const select = (labels, chosen, more) =>
   );
 
 /** @param {string} label @param {HTMLElement} control */
-export const setting = (label, control) => h('label', 'setting', h('span', '', label), control);
+export function setting(label, control) {
+  // A label would replace a button's own text in its accessible name.
+  const isButton = control instanceof HTMLButtonElement;
+  if (isButton) control.ariaLabel = `${control.textContent}: ${label}`;
+  return h(isButton ? 'div' : 'label', 'setting', h('span', '', label), control);
+}
 
 /** A switch that springs back if `change` fails. @param {string} label @param {string} id @param {boolean} checked @param {(isOn: boolean) => boolean | Promise<boolean>} change */
 export function toggle(label, id, checked, change) {

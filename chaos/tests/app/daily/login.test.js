@@ -105,6 +105,10 @@ test('a TV at the short address becomes a wall, as a listener', async () => {
   await tv.says('#wall', 'Scan to join');
   await tv.page.reload();
   await tv.says('#wall', 'Scan to join');
+  await tv.load(`${server.url}/tv?new`);
+  await codeOn(tv);
+  await tv.load(`${server.url}/tv`);
+  await tv.says('#wall', 'Scan to join');
   const role = await tv.run(async () => (await import('/music/web/app/state/visit.js')).visit.room.you.role);
   assert.equal(role, 'listener');
   await tv.load('about:blank');

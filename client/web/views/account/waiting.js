@@ -1,21 +1,37 @@
 // A browser or a TV that waits for a logged-in device to let it in.
 
+import { keep, recall } from '../../kept.js';
 import { randomHex } from '../../net/random.js';
 import { go } from '../../state/address.js';
 import { nodes } from '../../state/app.js';
 import { HOME, poll, proceed } from '../../state/logins.js';
+import { listRooms } from '../../state/rooms.js';
 import { explain } from '../../texts.js';
 import { button, fill, h, link, write } from '../../ui/dom.js';
-import { gate } from '../../ui/states.js';
+import { gate, loading } from '../../ui/states.js';
 
 /** @import {Context} from '../../types.js' */
 
-/** @param {Context} context */
-export function tvView({ signal }) {
+/** A paired screen returns to its wall, unless the address ends in `?new`. @param {Context} context */
+export async function tvView({ signal, query }) {
+  const wall = !query.has('new') && (await pairedWall());
+  if (wall && !signal.aborted) go(wall, { replace: true });
+  if (wall || signal.aborted) return loading();
   const about = 'In your jam, choose Invite, then “Set up a wall screen”, and enter this code.';
   const view = gate('Show a jam on this screen', about, codeBox(signal, { is_wall: true }));
   view.classList.add('tv');
   return view;
+}
+
+/** The path of the wall that this screen showed last, if it is still a member of that room. */
+async function pairedWall() {
+  const path = recall('tv');
+  if (!path || !nodes.person) return null;
+  const rooms = await listRooms().catch((failure) => {
+    if (failure.outcome === 'refused') return [];
+    throw failure;
+  });
+  return rooms.some(({ room }) => path.startsWith(`/j/${room}/`)) ? path : null;
 }
 
 /** @param {Context} context */
@@ -90,5 +106,6 @@ function codeBox(signal, request, fail) {
 /** Enters as a guest also where the server needs no login, since the room may be private. @param {string} path */
 async function showWall(path) {
   if (!nodes.person) await nodes.enter('Wall screen', path.split(/[#&]/)[1]);
+  keep('tv', path);
   go(path, { replace: true });
 }
