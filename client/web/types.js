@@ -18,6 +18,7 @@
  * @property {Row} [within] Playing the song goes on with this album, artist, playlist or library.
  * @property {{order?: string, order_seed?: number, arrangement?: import('./wire.js').Arrangement, first_entry?: number, among?: Among}} [from] Its list's order, or its position there.
  * @property {string} [number] Replaces the cover.
+ * @property {string} [albumArtist] The page names them, so the row does not.
  * @property {string} [detail]
  * @property {HTMLElement[]} [columns] More cells, for a wide list.
  * @property {import('./ui/overlays.js').MenuItem[]} [items] More items for its menu.
@@ -30,7 +31,7 @@
 /** @typedef {{id: string, purpose: string, room: string | null, uses_left: number, expires_unix: number}} Invite */
 /** @typedef {{invite: LinkTarget | null, needs_setup: boolean, open_registration: boolean, provider?: string | null}} Preview */
 /** @typedef {{purpose: string, name?: string, host?: string, room?: string, role?: string, members?: number, song?: {title: string, artist: string} | null, uses_left: number, expires_unix: number}} LinkTarget */
-/** @typedef {import('./api.js').Entry & {index: number, before_ms: number}} TimedEntry */
+/** @typedef {import('./api.js').Entry & {index: number, before_ms: number, requested?: boolean, list?: string}} TimedEntry Only the history has the last two. */
 
 /** @typedef {import('./wire.js').RoomCursor} RoomCursor */
 /** @typedef {import('./wire.js').RoomLibrary} RoomLibrary */

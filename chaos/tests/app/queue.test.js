@@ -70,6 +70,72 @@ step('undo returns a removed song to its place in the list', async () => {
   }
 });
 
+step('a list is one Tab stop, has a key for its actions, and keeps the focus after a removal', async () => {
+  const press = (key) => ann.page.keyboard.press(key);
+  const focuses = (selector, text = '') =>
+    ann.waitFor(
+      `the focus on ${selector} "${text}"`,
+      (selector, text) =>
+        document.activeElement.matches(selector) &&
+        document.activeElement.closest('li, main').textContent.includes(text),
+      selector,
+      text,
+    );
+  const stops = () =>
+    [...document.querySelectorAll('.virtual, .shelf')].every(
+      (list) => [...list.querySelectorAll('*')].filter((it) => it.tabIndex >= 0).length === 1,
+    );
+  await ann.waitFor('one stop in each list', stops);
+  await ann.page.focus('#view .song-row .main');
+  await press('ArrowDown');
+  await focuses('.main', blue[1]);
+  await press('ArrowRight');
+  await focuses('.like', blue[1]);
+  await press('Tab');
+  await focuses(':not(.arranged *)');
+  await ann.page.keyboard.down('Shift');
+  await press('Tab');
+  await ann.page.keyboard.up('Shift');
+  await focuses('.main', blue[1]);
+  await press('x');
+  await press('a');
+  await ann.says('.menu', 'Select all');
+  await press('Escape');
+  await ann.lacks('dialog');
+  await focuses('.main', blue[1]);
+  await press('Escape');
+  await ann.lacks('#selection');
+
+  await ann.page.focus('#queue .more');
+  await press('ArrowDown');
+  await focuses('#queue .more', blue[5]);
+  await press('a');
+  await ann.says('.menu', 'Remove from the queue');
+  await ann.run(() =>
+    [...document.querySelectorAll('.menu button')].find((it) => it.textContent.startsWith('Remove')).focus(),
+  );
+  await press('Enter');
+  await focuses('#queue .more', blue[6]);
+  await ann.tap('#undo');
+  await ann.lists('#queue', blue.slice(4));
+});
+
+step('an album’s rows do not repeat its head, and the card and the played songs follow the room', async () => {
+  const { artist, date } = await find('Blue Hour', 'album');
+  const row = await ann.page.$eval('#view .song-row', (it) => it.textContent);
+  assert.ok(!row.includes(artist) && !row.includes(date.slice(0, 4)), row);
+  await ann.tap('#toggle', 'Pause');
+  await ann.says('.now-card', 'PAUSED');
+  await ann.tap('#toggle', 'Play');
+  await ann.go(`/j/${await visited(ann, 'code')}/played`);
+  await ann.says('h1', 'Played');
+  for (const title of blue.slice(3, 5)) {
+    await ann.says('#title', title);
+    await ann.tap('#skip');
+    await begins(ann, [title], '#played');
+  }
+});
+
 step('the library plays in its sort order, and its last rows can be removed, moved and played', async () => {
   const total = collection.songs.length;
   const byYear = async (offset) =>
@@ -159,13 +225,16 @@ step('in a new jam a guest’s “Add all” is capped, and taken back in one st
   await sam.enter(link, 'Sam');
   await kim.enter(link, 'Kim');
   await open(sam, 'Mara Okonde', 'artist');
-  await sam.tap('#play-all', 'Add all');
+  await sam.tap('#play-all:not(.primary)', 'Add all');
   await sam.says('#toast', '10 songs. 123 songs left out');
   await sam.tap('#undo');
   await sam.says('#toast', 'Removed 10 songs of Mara Okonde');
   await open(sam, 'Blue Hour', 'album');
-  await sam.tap('#play-all', 'Add all');
+  await sam.tap('#play-all.primary', 'Add all');
   await ann.says('#queue .part', '10 songs · people take turns');
+  await sam.tap('.plus', blue[10]);
+  await sam.says('.answer', 'You have 10 waiting');
+  assert.doesNotMatch(await sam.page.$eval('#toast', (it) => it.textContent), /waiting/);
 });
 
 step('a request takes its turn, asking again upvotes it, and the waiting time follows', async () => {
@@ -199,9 +268,15 @@ step('a DJ’s list keeps the requests, and undo restores a clear, at no cost to
   const fetched = [];
   kim.page.on('request', (request) => request.url().includes('/Order/') && fetched.push(request.url()));
   await open(ann, 'Mara Okonde', 'artist');
+  const { current } = await order();
   await ann.tap('.hero button', 'Shuffle');
-  await ann.says('#toast', `Playing Mara Okonde instead of ${HOSTILE}`);
+  await ann.says('#toast', `Playing Mara Okonde after the requests, instead of ${HOSTILE}`);
+  await ann.says('#play-all', 'Queued');
+  assert.equal((await order()).current.entry, current.entry);
+  await ann.choose('More', 'Play now', '.hero');
   await sam.says('.now-card', 'from Mara Okonde');
+  await ann.tap('#shuffle[aria-pressed=false]');
+  await ann.says('#queue .part', 'shuffled');
   const state = ({ rows, list }) => [
     list,
     rows.map(({ song, section, by, upvotes }) => [song.id, section, by, upvotes]),
@@ -257,6 +332,15 @@ step('ending the list removes all its songs, and keeps the current song and the 
   assert.deepEqual([current.entry, fromList], [earlier.current.entry, 0]);
   assert.deepEqual(titles(rows.filter(({ section }) => section !== 'pick')), requests);
   await sam.waitFor('the list to go', () => !document.getElementById('queue').textContent.includes('Next from Mara'));
+});
+
+step('the played songs name their list or their request', async () => {
+  await ann.go(`/j/${await visited(ann, 'code')}/played`);
+  await ann.says('h1', 'Played');
+  for (const origin of ['from Mara Okonde', 'added by']) {
+    await ann.tap('#skip');
+    await ann.says('#played li:first-child', origin);
+  }
 });
 
 test('nothing went wrong meanwhile', () =>

@@ -5,13 +5,13 @@ import { styled } from '../ui/styles.js';
 
 export const lazy = {
   search: () => import('./library/search.js'),
-  queue: () => import('./room/queue.js'),
+  queue: () => styled('lists', import('./room/queue.js')),
   edits: () => import('../state/queue.js'),
   lists: () => styled('library', import('./library/lists.js')),
   people: () => import('./room/people.js'),
   devices: () => styled('player', import('./player/devices.js')),
   menu: () => styled('library', import('./library/menu.js')),
-  item: () => styled('library', import('./library/item.js')),
+  item: () => styled('lists', styled('library', import('./library/item.js'))),
   bridge: () => styled('bridge', import('./player/bridge.js')),
   invite: () => import('./room/invite.js'),
   uploads: () => import('./room/uploads.js'),

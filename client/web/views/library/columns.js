@@ -14,15 +14,16 @@ import { artistLinks, openMenu, pathOf, rowOf } from './rows.js';
 /** @import {Arrangement} from './arrangement.js' */
 /** @typedef {[label: string, order: string, className: string, cell: (row: ListedRow) => Parameters<typeof h>[2]]} Column */
 
-/** Those after the name or, for a song, after its album. @param {string} type @param {Arrangement} how */
-function columns(type, { order }) {
+/** Those after the name or, for a song, after its album. @param {string} type @param {Arrangement} how @param {boolean} isInAlbum Its head has the year. */
+function columns(type, { order }, isInAlbum) {
   const [isSong, isAlbum] = [type === 'song', type === 'album'];
   /** @type {(Column | false)[]} */
   const all = [
     isAlbum && ['Artist', 'artist', 'artist', artistLinks],
     order === 'plays'
       ? ['Plays', 'plays', 'cell', (row) => (row.plays ?? 0).toLocaleString('en')]
-      : (isSong || isAlbum) && ['Year', 'year', 'cell', (row) => row.date?.slice(0, 4)],
+      : (isSong || isAlbum) &&
+        (!isInAlbum || order === 'year') && ['Year', 'year', 'cell', (row) => row.date?.slice(0, 4)],
     !isGuest() &&
       (isSong || isAlbum || type === 'artist') && [
         'Rating',
@@ -37,8 +38,8 @@ function columns(type, { order }) {
 }
 
 /** @param {ListedRow} row @param {Arrangement} how */
-export const cells = (row, how) =>
-  columns(row.type, how).map(([, , className, cell]) => h('span', `${className} quiet`, cell(row)));
+export const cells = (row, how, isInAlbum = false) =>
+  columns(row.type, how, isInAlbum).map(([, , className, cell]) => h('span', `${className} quiet`, cell(row)));
 
 /** An album, an artist, a genre or a playlist. @param {ListedRow} row @param {Arrangement} how */
 export function groupRow(row, how) {
@@ -77,7 +78,7 @@ export function columnHeads(list) {
   };
   const [gap, own] = [
     () => h('span', 'round'),
-    columns(type, shown).map(([label, order, className]) => head(label, order, className)),
+    columns(type, shown, within.type === 'album').map(([label, order, className]) => head(label, order, className)),
   ];
   if (type !== 'song') return h('div', 'row heads', head('Name', 'name', 'name'), own, gap());
   return h(

@@ -58,10 +58,11 @@ function showing(row, element) {
 }
 
 /** A tap plays the song when listening alone, and queues it in a jam. @param {Row} song @param {SongOptions} options */
-export function songRow(song, { within, from, number, detail, items, columns } = {}) {
+export function songRow(song, { within, from, number, albumArtist, detail, items, columns } = {}) {
   const [problem, title] = [UNAVAILABLE[song.state ?? ''], song.title || 'Unavailable song'];
   // A folder may have come back since the row was fetched, so a tap asks the node.
   const isDisabled = !!problem && song.state !== 'offline';
+  const namesArtist = song.artist !== albumArtist;
   const remarks = [song.close && 'Close match', song.explicit && 'Explicit', detail];
   const label = h('span', '', dotted([problem, ...remarks]));
   const [answer, names] = [h('span', { className: 'answer', ariaLive: 'polite' }), lines(title)];
@@ -69,7 +70,7 @@ export function songRow(song, { within, from, number, detail, items, columns } =
   names.lastElementChild?.append(
     h('span', 'queued'),
     label,
-    h('span', 'byline', dotted([song.artist, !number && song.album])),
+    h('span', 'byline', dotted([namesArtist && song.artist, !number && song.album])),
   );
   names.lastChild?.before(answer);
   const say = (/** @type {string} */ text) => {
@@ -105,7 +106,7 @@ export function songRow(song, { within, from, number, detail, items, columns } =
       number ? h('span', 'number quiet', number) : cover(song),
       names,
     ),
-    h('span', 'artist quiet', artistLinks(song)),
+    h('span', 'artist quiet', namesArtist && artistLinks(song)),
     !number && h('span', 'album quiet', albumLink(song)),
     columns,
     !isGuest() && song.id && likeButton(song),
@@ -132,7 +133,7 @@ export const itemRow = (row, among) =>
         row,
         h(
           'li',
-          'row',
+          { className: 'row', oncontextmenu: (event) => row.type === 'podcast' || openMenu(event, row) },
           link(
             pathOf(row),
             'main',

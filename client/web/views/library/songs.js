@@ -7,6 +7,7 @@ import { button, h, section } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { ArrangedList } from './arranged-list.js';
 import { loadRows } from './bulk.js';
+import { cells } from './columns.js';
 import { songRow } from './rows.js';
 
 /** @import {Context, Row, Source} from '../../types.js' */
@@ -36,9 +37,14 @@ export function songsOf(context, within) {
     row: (row, index) => {
       if (row.type === 'disc') return h('li', 'row part disc', icon('album'), h('h2', '', row.title));
       const disc = (row.disc ?? 0) > 1 && !(hasHeadings && list.isPlain) ? `${row.disc}.` : '';
-      return list.songRow(row, index, { number: `${disc}${row.number || index + 1}` });
+      return list.songRow(row, index, {
+        number: `${disc}${row.number || index + 1}`,
+        albumArtist: within.artist,
+        columns: cells(row, list.shown, true),
+      });
     },
   });
+  list.element.classList.add('album-songs');
   return list;
 }
 

@@ -3,15 +3,16 @@
 import { isAlone } from '../../local/routing.js';
 import { add, mayAdd } from '../../state/adding.js';
 import { go } from '../../state/address.js';
-import { changed, events, isGuest } from '../../state/app.js';
+import { changed, changes, events, isGuest, watch } from '../../state/app.js';
 import { setPosition } from '../../state/bookmarks.js';
 import { loadEpisode } from '../../state/current.js';
 import { deck } from '../../state/deck.js';
 import { isCurrent, playEpisode, playEpisodeHere } from '../../state/episodes.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
-import { button, h, iconButton, lines, link, live } from '../../ui/dom.js';
+import { button, fill, h, iconButton, lines, link, live } from '../../ui/dom.js';
 import { duration } from '../../ui/format.js';
+import { icon } from '../../ui/icons.js';
 import { attempt, menu } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { banner } from '../library/item.js';
@@ -68,33 +69,66 @@ export function episodeMenu(event, episode) {
 export function episodeRow(episode, namesShow) {
   const { song, position_ms: value } = episode;
   const more = (/** @type {MouseEvent} */ event) => episodeMenu(event, episode);
-  const play = () => attempt(() => playEpisode(episode));
   const names = lines(song.title, remaining(episode), namesShow && song.album, published(episode));
   if (value > 0) names.append(h('progress', { max: song.length_ms || 1, value, ariaHidden: 'true' }));
   return h(
     'li',
     { className: episode.finished ? 'row quiet' : 'row', oncontextmenu: more },
     link(pathOf({ type: 'episode', id: song.id }), 'main', cover({ ...song, type: 'podcasts' }), names),
-    mayAdd() && iconButton(visit.isJam ? 'add' : 'play', `${verb(episode)} ${song.title}`, play),
+    rowButton(episode),
     iconButton('more', `More about ${song.title}`, more),
   );
+}
+
+/** What a button does with an episode now, if anything. @param {Episode} episode */
+function actionOf(episode) {
+  if (isCurrent(episode)) return deck().may('pause') && (deck().isPlaying ? 'Pause' : 'Resume');
+  return mayAdd() && verb(episode);
+}
+
+/** @param {string} action */
+const glyphOf = (action) => (action === 'Pause' ? 'pause' : action === 'Add' ? 'add' : 'play');
+
+/** @param {Episode} episode */
+const act = (episode) => attempt(() => (isCurrent(episode) ? deck().toggle() : playEpisode(episode)));
+
+/** A row has no signal that would end a watch of its own. @type {WeakMap<Element, () => void>} */
+const redraws = new WeakMap();
+watch(undefined, () => {
+  for (const element of document.getElementsByClassName('episode-play')) redraws.get(element)?.();
+});
+
+/** @param {Episode} episode */
+function rowButton(episode) {
+  const element = iconButton('play', '', () => act(episode), { className: 'episode-play' });
+  const isNew = changes();
+  const draw = () => {
+    const action = actionOf(episode);
+    if (!isNew(action)) return;
+    element.hidden = !action;
+    if (!action) return;
+    element.title = `${action} ${episode.song.title}`;
+    element.ariaLabel = element.title;
+    fill(element, icon(glyphOf(action)));
+  };
+  redraws.set(element, draw);
+  draw();
+  return element;
 }
 
 /** The main button of a page. @param {AbortSignal} signal @param {() => Episode | null} read */
 export function playButton(signal, read) {
   const label = () => {
     const episode = read();
-    if (episode && isCurrent(episode)) return deck().may('pause') && (deck().isPlaying ? 'Pause' : 'Resume');
-    return episode && mayAdd() && verb(episode);
+    return episode && actionOf(episode);
   };
   const press = () => {
     const episode = read();
-    if (episode) attempt(() => (isCurrent(episode) ? deck().toggle() : playEpisode(episode)));
+    if (episode) act(episode);
   };
   return live(signal, label, () => {
     const text = label();
-    const glyph = text === 'Pause' ? 'pause' : text === 'Add' ? 'add' : 'play';
-    return text && button(text, press, { id: 'play-all', className: 'primary large', glyph });
+    return text && button(text, press, { id: 'play-all', className: 'primary large', glyph: glyphOf(text) });
   });
 }
 

@@ -70,9 +70,10 @@ export function waitingRow(list, item, index, isWhole) {
     'li',
     // Dragging a link would interrupt the swipe.
     { className: 'row', oncontextmenu: more, ondragstart: () => false },
-    h('div', 'main', cover(song), names, isShared && isWhole && upvoteButton(item)),
+    h('div', 'main', cover(song), names),
     h('span', 'album quiet', albumLink(song)),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
+    h('span', 'upvotes', isShared && isWhole && upvoteButton(item)),
     mayRemove && !visit.may('move') && iconButton('close', `Remove ${title}`, drop, { className: 'remove' }),
     (!!song.id || mayRemove) &&
       iconButton('more', `More about ${title}`, more, { id: `more-${item.row}`, className: 'more' }),

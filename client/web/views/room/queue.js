@@ -1,7 +1,7 @@
-// The songs that wait, and those that were played.
+// The songs that wait.
 
 import { go } from '../../state/address.js';
-import { changed, changes, isGuest, nodes, watch } from '../../state/app.js';
+import { changed, changes, isGuest, watch } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { showOrder, waitOf, watchOrder } from '../../state/order.js';
 import { clear, endList, shuffle, undoClear } from '../../state/queue.js';
@@ -9,18 +9,18 @@ import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
 import { HEADINGS_MAX, songCount, withHeadings } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
-import { button, fill, h, iconButton, lines, link, live, section, write } from '../../ui/dom.js';
-import { counted } from '../../ui/format.js';
+import { button, fill, h, iconButton, lines, link, live, write } from '../../ui/dom.js';
 import { toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { VirtualList } from '../../ui/list.js';
 import { attempt, menu } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
-import { songRow } from '../library/rows.js';
 import { callLastSong, openRequests } from '../party/last-song.js';
 import { headingRow, waitingRow } from './queue-rows.js';
 import { origin, roomTabs } from './status.js';
+
+export { playedView } from './played.js';
 
 /** @import {Order, Waiting} from '../../state/order.js' */
 /** @import {Heading} from '../../state/sections.js' */
@@ -45,7 +45,7 @@ export async function queue(signal) {
         !isClosed() &&
         Object.assign(link('/search', 'button', icon('add'), 'Add songs'), { id: 'open-add' }),
       (visit.may('move') || !isGuest()) &&
-        iconButton('more', 'More about the queue', (event) => queueMenu(event, order()), {
+        iconButton('more', 'More about the queue', (event) => queueMenu(event, order(), library()), {
           id: 'queue-menu',
         }),
     ],
@@ -63,17 +63,17 @@ export async function queue(signal) {
     () => upcomingCount() === 0 && nothingQueued(!!library()?.autoplay),
   );
   return [
-    live(signal, () => [visit.current, visit.isJam, origin()], nowPlaying),
+    live(signal, () => [visit.current, visit.isJam, visit.isPlaying, origin()], nowPlaying),
     h(
       'section',
       '',
       head,
+      list.element,
       live(
         signal,
         () => [library(), visit.room?.you, order().isWhole, order().radio, isClosed()],
         () => continuation(library(), order()),
       ),
-      list.element,
       none,
     ),
   ];
@@ -129,14 +129,14 @@ function nothingQueued(hasAutoplay) {
 function nowPlaying() {
   const { current } = visit;
   if (!current) return null;
-  const root = h('div', 'now-card');
+  const root = h('div', 'now-card in-queue');
   fill(
     root,
     cover(asRow(current), 'medium', root),
     h(
       'div',
       'lines',
-      h('span', 'eyebrow', 'Now playing'),
+      h('span', 'eyebrow', visit.isPlaying ? 'Now playing' : 'Paused'),
       lines(current.title, current.artist),
       h('span', 'quiet small wraps', current.note || origin() || current.album),
     ),
@@ -144,10 +144,15 @@ function nowPlaying() {
   return root;
 }
 
-/** @param {MouseEvent} event @param {Order} order */
-function queueMenu(event, { list, can_undo_clear: canUndo }) {
+/** @param {MouseEvent} event @param {Order} order @param {RoomLibrary | null} library */
+function queueMenu(event, { list, can_undo_clear: canUndo }, library) {
+  const autoplay = !library?.autoplay;
   menu(event, 'Queue', [
     visit.may('move') && ['shuffle', list?.shuffle ? 'Turn shuffle off' : 'Shuffle', shuffle],
+    // Its switch is at the end of the queue, which may be far away.
+    library &&
+      visit.may('manage') &&
+      !isClosed() && ['radio', `Turn autoplay ${autoplay ? 'on' : 'off'}`, () => changeRoom({ autoplay })],
     !isGuest() && ['add', 'Save as a playlist', () => newPlaylist({ room: visit.code })],
     visit.isDj && list && ['pause', 'End the list early', endList],
     visit.isDj && ['close', 'Clear', clear],
@@ -177,29 +182,4 @@ function continuation(library, { isWhole, radio }) {
       )
     : library.autoplay && h('p', 'setting', 'Autoplay is on. People’s songs go first.');
   return h('div', 'continuation quiet small', autoplay, cursors);
-}
-
-export async function playedView() {
-  const { entries } = await nodes.post('/web/queue', { room: visit.code, history: true });
-  const save = !isGuest() && button('Save as a playlist', () => newPlaylist({ room: visit.code, evening: true }));
-  const songs = entries.map(asRow);
-  // An entry of the history does not say whether it was a request or came from that person's list.
-  const rows = entries.map(({ added_by: by }, index) =>
-    songRow(songs[index], { from: { among: { title: 'Played', songs, index } }, detail: `via ${visit.nameOf(by)}` }),
-  );
-  return h(
-    'div',
-    'view',
-    h('h1', 'unseen', 'Played'),
-    roomTabs('/played'),
-    !!visit.state?.recap_unix && h('div', 'actions', link(`/recap/${visit.code}`, 'button', icon('moon'), 'Recap')),
-    rows.length > 0
-      ? section(`Last ${counted(rows.length, 'song')}`, save, h('ul', '', rows))
-      : empty(
-          'history',
-          'Nothing has been played yet',
-          'Finished songs appear here.',
-          link('/search', 'button', 'Find songs'),
-        ),
-  );
 }

@@ -1,0 +1,88 @@
+// The songs that the room has played, the latest first. It follows the room.
+
+import { changed, isGuest, nodes } from '../../state/app.js';
+import { asRow } from '../../state/catalog.js';
+import { watchOrder } from '../../state/order.js';
+import { visit } from '../../state/visit.js';
+import { button, h, link, live } from '../../ui/dom.js';
+import { counted } from '../../ui/format.js';
+import { icon } from '../../ui/icons.js';
+import { empty } from '../../ui/states.js';
+import { newPlaylist } from '../library/menu.js';
+import { songRow } from '../library/rows.js';
+import { roomTabs } from './status.js';
+
+/** @import {TimedEntry} from '../../types.js' */
+
+const loadHistory = async () => (await nodes.post('/web/queue', { room: visit.code, history: true })).entries;
+
+/** @param {import('../../types.js').Context} context */
+export async function playedView({ signal }) {
+  const list = h('ul', { id: 'played' });
+  const show = rowsIn(list);
+  let loads = 0;
+  const load = async () => {
+    const own = ++loads;
+    const entries = await loadHistory();
+    if (own === loads) show(entries);
+    changed();
+  };
+  // After a failure the rows stay. The shell reports a lost connection, and its return loads them again.
+  watchOrder(signal, () => load().catch(() => {}));
+  await load();
+  const count = () => list.children.length;
+  const hasRecap = () => !!visit.state?.recap_unix;
+  const recap = () => hasRecap() && h('div', 'actions', link(`/recap/${visit.code}`, 'button', icon('moon'), 'Recap'));
+  return h(
+    'div',
+    'view',
+    h('h1', 'unseen', 'Played'),
+    roomTabs('/played'),
+    live(signal, hasRecap, recap),
+    h(
+      'section',
+      '',
+      live(signal, count, () => head(count())),
+      list,
+    ),
+  );
+}
+
+/** @param {number} count */
+function head(count) {
+  if (count === 0) {
+    const onward = link('/search', 'button', 'Find songs');
+    return empty('history', 'Nothing has been played yet', 'Finished songs appear here.', onward);
+  }
+  const save = () => newPlaylist({ room: visit.code, evening: true });
+  return h(
+    'div',
+    'heading',
+    h('h2', '', `Last ${counted(count, 'song')}`),
+    !isGuest() && button('Save as a playlist', save, { id: 'save-played' }),
+  );
+}
+
+/** Returns what updates the list. Rows that stay are not touched, so they keep their focus and selection. @param {HTMLElement} list */
+function rowsIn(list) {
+  /** By entry. @type {Map<number, HTMLElement>} */
+  let rows = new Map();
+  return (/** @type {TimedEntry[]} */ entries) => {
+    const songs = entries.map((entry) => ({ ...asRow(entry), entry: entry.entry }));
+    const build = (/** @type {number} */ index) =>
+      songRow(songs[index], { from: { among: { title: 'Played', songs, index } }, detail: originOf(entries[index]) });
+    const earlier = rows;
+    rows = new Map(entries.map(({ entry }, index) => [entry, earlier.get(entry) ?? build(index)]));
+    for (const [entry, row] of earlier) if (!rows.has(entry)) row.remove();
+    for (const [index, row] of [...rows.values()].entries())
+      if (list.children[index] !== row) list.insertBefore(row, list.children[index] ?? null);
+  };
+}
+
+/** Empty if the node does not know. @param {TimedEntry} entry */
+function originOf({ added_by: by, requested, list }) {
+  if (by.id === null && ['radio', 'autoplay'].includes(by.name)) return `from ${by.name}`;
+  if (!visit.isJam) return '';
+  if (list) return `from ${list}`;
+  return requested ? `added by ${visit.nameOf(by)}` : '';
+}
