@@ -2,7 +2,7 @@
 
 import { VirtualList } from './list.js';
 
-const CONTAINERS = 'ul, ol, .tiles, .letters, .shortlist, .lyrics';
+const CONTAINERS = 'ul, ol, .shelf, .tiles, .letters, .shortlist, .lyrics';
 /** What is listed inside an item counts among the controls of that item. */
 const LISTS = `:is(${CONTAINERS}):not(:is(${CONTAINERS}) *)`;
 /** Fields keep their own stops, because they need the arrow keys. */
