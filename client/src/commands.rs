@@ -13,6 +13,7 @@ mod edit;
 mod export;
 mod file_failures;
 mod host;
+mod hosted;
 mod items;
 mod key;
 mod library;

@@ -66,6 +66,7 @@ test('a book goes on with its next part, and a page that closes saves the positi
   await ann.tap('.card a', 'Long Walk');
   await ann.tap('#play-all', 'Play');
   await ann.lists('#queue', ['Part 2']);
+  await ann.point('#episodes button', 'Pause Part 1');
   await ann.tap('#skip');
   await ann.says('#title', 'Part 2');
   await ann.tap('#forward');

@@ -145,6 +145,10 @@ step('the library plays in its sort order, and its last rows can be removed, mov
   await ann.says('#total');
   await ann.tap('#view .main', first[1]);
   await ann.says('#toast', 'Playing All songs instead of Blue Hour');
+  await ann.tap('#undo');
+  await ann.says('.now-card', 'from Blue Hour');
+  await ann.tap('#view .main', first[1]);
+  await ann.says('#toast', 'Playing All songs instead of Blue Hour');
   await begins(ann, ['Next from All songs', ...first.slice(2)]);
   await ann.choose('More about the queue', 'Save as a playlist', '#panel');
   await ann.fill('#name', `${HOSTILE}\n`);

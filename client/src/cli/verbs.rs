@@ -165,7 +165,9 @@ pub enum Verb {
     )]
     History(HistoryArgs),
     /// Print all that will play as an M3U8 playlist for `jam add` and for other players
-    #[command(after_help = "Example:\n  jam export > party.m3u8")]
+    #[command(
+        after_help = "Example:\n  jam export > party.m3u8 && mpv party.m3u8\n\nWhere the nodes need a login, it lists the paths of this machine's music, and otherwise addresses that work for 8 hours."
+    )]
     Export(RoomArg),
     /// Wait until something happens in the room, and print it
     #[command(

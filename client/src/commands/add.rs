@@ -29,6 +29,7 @@ use super::edit::claim;
 use super::export::item_at;
 use super::file_failures::{ends_all, tell_failed, tell_skipped};
 use super::hosted::{self, Hosted};
+use super::items;
 use super::library::room;
 use super::once::RequestId;
 use super::order::show::tell_wait;
@@ -74,7 +75,7 @@ pub(super) async fn add(
     let words = std::mem::take(&mut args.words);
     if words.is_empty() {
         let target = Target::find(options, args.room.as_deref()).await?;
-        return room::add(options, target, &args, output).await;
+        return items::add(options, target, &args, output).await;
     }
     let (target, words) = Target::find_in(options, &words, |word| word.exists()).await?;
     if words.is_empty() {
@@ -102,7 +103,7 @@ pub(super) async fn add_to(
             return Err(Failure::local(what, io::Error::new(io::ErrorKind::NotFound, why)));
         }
     }
-    room::add(options, target, &args, output).await
+    items::add(options, target, &args, output).await
 }
 
 async fn add_files(

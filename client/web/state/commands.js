@@ -3,6 +3,7 @@
 import { explainCommand } from '../texts.js';
 import { toast } from '../ui/overlays.js';
 import { sound } from './sound.js';
+import { noteEdit } from './undo.js';
 import { visit } from './visit.js';
 
 /** @import {Command} from '../wire.js' */
@@ -12,9 +13,10 @@ const SLOW_MS = 1_000;
 const NEXT_REPEAT = { off: 'all', all: 'one' };
 const OFFLINE = { code: 'offline', message: 'no connection, so nothing was changed', outcome: 'later', wait_ms: null };
 
-/** The room, or a failure at once if it cannot be reached. */
+/** The room for an edit, or a failure at once if it cannot be reached. */
 export function connectedRoom() {
   if (!visit.room || visit.trouble === 'lost') throw OFFLINE;
+  noteEdit();
   return visit.room;
 }
 

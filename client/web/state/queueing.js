@@ -6,9 +6,10 @@ import { confirm, toast } from '../ui/overlays.js';
 import { nodes, watch } from './app.js';
 import { resolve } from './catalog.js';
 import { command, control } from './commands.js';
-import { editOrder, findRequest, nullIfLevelNeeded, showOrder, waitOf, watchOrder } from './order.js';
+import { editOrder, findRequest, nullIfLevelNeeded, restorableGroup, showOrder, waitOf, watchOrder } from './order.js';
 import { rpcWhenPrepared } from './preparing.js';
 import { ensureRoom } from './rooms.js';
+import { noteEdit } from './undo.js';
 import { visit } from './visit.js';
 
 /** @import {Failure} from '../api.js' */
@@ -34,6 +35,7 @@ const TITLE_CHARS_MAX = 75;
  */
 export async function enqueue(row, { when = 'end', ...more } = {}) {
   const room = await ensureRoom();
+  noteEdit();
   const [wasEmpty, isTrack] = [!visit.current, row.id.startsWith('track-')];
   const reply = isTrack
     ? await room.send({ kind: 'enqueue', track: row.id.slice('track-'.length), next: when !== 'end' })
@@ -89,8 +91,9 @@ export function aheadOfList() {
 /** @param {Queued} reply @param {boolean} isNow */
 function announce({ title = 'the list', replaced }, isNow, limit = '') {
   const instead = replaced && replaced !== title ? ` instead of ${replaced}` : '';
-  if (!isNow) toast(`Playing ${title} after ${aheadOfList()}${instead && `,${instead}`}`);
-  else if (instead || limit) toast(`Playing ${title}${instead}${limit}`);
+  const undo = inThisRoom(() => editOrder('undo_list').then(() => toast(`Took back ${title}`)));
+  if (!isNow) toast(`Playing ${title} after ${aheadOfList()}${instead && `,${instead}`}`, undo);
+  else if (instead || limit) toast(`Playing ${title}${instead}${limit}`, undo);
 }
 
 /** Plays songs that only the page knows as a list. False if they cannot be one. @param {Row} song @param {Among} among */
@@ -128,7 +131,7 @@ async function rowsAround(songs, index) {
 /** An undo must not reach into a room that was opened since. @param {() => unknown} undo */
 export function inThisRoom(undo) {
   const { room } = visit;
-  return () => room === visit.room && undo();
+  return () => (room === visit.room ? undo() : toast('That edit was made in another room'));
 }
 
 /** @param {Row} list @param {Placement} placement */
@@ -141,7 +144,12 @@ async function requestAll(list, placement) {
 
 /** Takes back all that was requested together with a row. @param {string} row @param {string} title */
 export async function removeGroup(row, title) {
-  toast(`Removed ${counted((await editOrder('remove_group', row)).count, 'song')} of ${title}`);
+  const rows = await restorableGroup(row);
+  const { count } = await editOrder('remove_group', row);
+  const undo = async () => {
+    for (const removed of rows) await editOrder('restore', removed);
+  };
+  toast(`Removed ${counted(count, 'song')} of ${title}`, count > 0 && count === rows.length && inThisRoom(undo));
 }
 
 /** @param {Row} song @param {Placement} placement @param {Say} say */

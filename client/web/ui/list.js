@@ -11,7 +11,7 @@ const PAGES_KEPT = 40;
 const OVERSCAN_PX = 240;
 /** Firefox ignores heights above 17.8 million pixels. A longer list moves faster than its scroll bar. */
 const HEIGHT_PX_MAX = 12e6;
-const CARD_PX = { least: 168, caption: 50 };
+const CARD_PX = { least: 134, caption: 50 };
 const RETRY_MS = 3_000;
 
 /** @template Item */

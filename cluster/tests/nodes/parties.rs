@@ -43,7 +43,8 @@ async fn voters_who_do_not_listen_raise_the_threshold() {
     // A new leader skips nothing until it knows its listeners. A vote that passes in another room shows that it does.
     let other = Jam::at(&cluster, &[1]);
     party(&other).await;
-    wait("a vote that passes", async || (other.run(&["vote"]).code != 0).then_some(())).await;
+    let passes = async || other.run(&["vote"]).stdout.contains("skipped by vote").then_some(());
+    wait("a vote that passes", passes).await;
     assert_eq!([vote("absent").await, vote("away").await], [3, 3]);
     wait("the skip", async || vote("ann").await.is_null().then_some(())).await;
 }

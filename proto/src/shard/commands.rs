@@ -211,8 +211,7 @@ impl Shard {
         let Some(kind) = validated else { return Ok(Vec::new()) };
         self.expect_within_limits(code, &kind, user)?;
         if let EventKind::MemberChanged { person, change: MemberChange::Ban } = &kind {
-            let invite = self.invite_ended_by_ban(person, code);
-            invite.into_iter().for_each(|invite| self.people.end_invite(invite, times.aged));
+            self.end_invite_of_banned(person, code, times);
         }
         self.record_feedback(code, &kind, user, times);
         self.note_removed_entries(&kind, act);

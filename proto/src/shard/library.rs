@@ -58,6 +58,7 @@ impl Change<'_> {
                     | Kind::ClearDropped(_),
                 ) => FeatureLevel::HOUSEHOLD,
                 Some(Kind::SetUnreachable(_)) => FeatureLevel::MASTERED,
+                Some(Kind::MergeUpload(_)) => FeatureLevel::CONTROLS,
             },
         }
     }

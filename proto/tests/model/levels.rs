@@ -86,7 +86,7 @@ fn levels_of_folder_changes() {
             Some(Kind::ClearDropped(any())),
         ],
     );
-    check(op, 16, [Some(Kind::SetUnreachable(any()))]);
+    check(op, 16, [Some(Kind::SetUnreachable(any())), Some(Kind::MergeUpload(any()))]);
 }
 
 #[test]

@@ -220,6 +220,7 @@ test('search takes keys, keeps its position after Back, and retries by itself', 
   await ann.go('/search');
   await ann.fill('#search', 'billy eilish\n');
   await ann.says('#found a[href*="/artist/"]:focus', 'Billie Eilish');
+  await ann.says('#found .song-row', 'Twice Over');
   await press('ArrowUp');
   await ann.says('#search:focus');
   await press('ArrowDown');

@@ -176,6 +176,14 @@ test('a toast stays above the banner and the selection bar', async () => {
   await ann.says('#set-list');
 });
 
+test('a party that is reopened offers no recap', async () => {
+  await ann.go(`/j/${room}`);
+  await ann.says('#open-recap');
+  await ann.tap('#open-requests', 'Reopen');
+  await ann.says('.now-card', 'NOW PLAYING');
+  await ann.lacks('#open-recap');
+});
+
 test('the recap and the wishes outlast the room and a crash', async () => {
   server.jam('close', room);
   await ann.says('.gate a', 'See the recap');
@@ -187,7 +195,7 @@ test('the recap and the wishes outlast the room and a crash', async () => {
       () => false,
     ),
   );
-  assert.equal(server.jam('recap', room).songs.length, 2);
+  assert.equal(server.jam('recap', room).songs.length, 3);
   await sam.load(`${server.url}/search`);
   await sam.tap('#open-recap');
   await sam.lists('#most-upvoted', [songs[1].title]);

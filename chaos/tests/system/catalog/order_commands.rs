@@ -64,7 +64,10 @@ fn every_command_covers_the_whole_list() -> Result<()> {
     assert_eq!(all()?, album);
     site.jam("ann", "playlist save Later")?;
     assert_eq!(site.titles("ann", "playlist show Later")?, album);
-    fs::write(site.path("all.m3u8"), site.typed("ann", "export")?)?;
+    // A terminal also gets the remarks.
+    let mut list: Vec<_> = site.typed("ann", "export")?.lines().map(str::to_owned).collect();
+    list.retain(|line| line.starts_with('#') || line.starts_with("http"));
+    fs::write(site.path("all.m3u8"), list.join("\n"))?;
     site.jam("ann", &format!("play {}", rows[12]))?;
     assert_eq!(all()?, album[12..]);
 

@@ -115,7 +115,7 @@ pub(crate) enum PlaylistVerb {
     Add {
         #[command(flatten)]
         which: Which,
-        /// Ids, or words to search for; quote the words of each song if there are several [default: the current song]
+        /// Ids, files, folders, or words to search for; quote the words of each song if there are several [default: the current song]
         #[arg(value_name = "ID")]
         ids: Vec<String>,
         /// Add them before this entry [default: at the end]

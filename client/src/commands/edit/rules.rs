@@ -6,6 +6,7 @@ use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode, check_user_name};
+use jam_proto::room::Action;
 use jam_proto::rules::{Access, MemberChange, Setting};
 use jam_proto::wire::v1::SubmitReply;
 use serde_json::Value;
@@ -45,8 +46,12 @@ impl Editor<'_> {
             && view.room.revision().0 == settled.reply.revision
         {
             let votes = view.room.at(view.settled()).entry.map(|entry| view.room.votes(entry.id));
+            let is_skipped = view.room.last_action().is_some_and(|last| {
+                last.what == Action::Skipped && last.at.0 == settled.reply.effective_at
+            });
             done += &match votes.filter(|votes| !votes.voters.is_empty()) {
                 Some(votes) => format!(": {}", text::tally(votes.voters.len(), votes.needed)),
+                None if is_skipped => "; skipped by vote".to_owned(),
                 None => "; the song is no longer playing".to_owned(),
             };
         }

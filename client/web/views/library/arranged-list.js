@@ -120,7 +120,7 @@ export class ArrangedList {
       setQuery({ ...toQuery(this.wanted), within: query.get('within') ?? '', role: query.get('role') ?? '' });
   }
 
-  /** Plays or queues the songs that are shown. @param {'now' | 'end'} when */
+  /** Plays or queues the songs that are shown. @param {import('../../state/adding.js').When} when */
   play(when, shuffle = false) {
     const [{ within }, how] = [this.options, this.shown];
     if (this.total === 0) return toast('No songs match the filters');

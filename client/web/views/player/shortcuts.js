@@ -3,6 +3,7 @@
 import { go } from '../../state/address.js';
 import { events } from '../../state/app.js';
 import { deck } from '../../state/deck.js';
+import { undoLastEdit } from '../../state/undo.js';
 import { h } from '../../ui/dom.js';
 import { dialog } from '../../ui/overlays.js';
 import { isExpanded, toggleExpanded } from './player.js';
@@ -24,7 +25,7 @@ const SHORTCUTS = {
   S: ['Shuffle', press('#shuffle')],
   R: ['Repeat', press('#repeat')],
   L: ['Like the current song', press('#player .like')],
-  Z: ['Undo', press('#undo')],
+  Z: ['Undo', undoLastEdit],
   Q: ['Queue', () => events.dispatchEvent(new Event('panel'))],
   Y: ['Lyrics, or an episode’s chapters', press('#open-lyrics')],
   F: ['Full-screen player', press('#expand')],

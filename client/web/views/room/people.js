@@ -7,7 +7,7 @@ import { avatar, button, h, iconButton, lines, live, section } from '../../ui/do
 import { counted, ROLES } from '../../ui/format.js';
 import { confirm, menu } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
-import { checkWall } from './invite.js';
+import { banPerson, checkWall } from './invite.js';
 import { headcount, roomTabs, stepLabel } from './status.js';
 
 /** @import {Person} from '../../api.js' */
@@ -73,7 +73,10 @@ function here() {
 /** @typedef {Extract<import('../../wire.js').Command, {kind: 'member'}>['change']} MemberChange */
 
 /** @param {Person} person @param {MemberChange} change */
-const change = ({ id, name }, change) => command({ kind: 'member', ...(id ? { id } : { name }), change });
+const change = (person, change) =>
+  change === 'ban'
+    ? banPerson(person)
+    : command({ kind: 'member', ...(person.id ? { id: person.id } : { name: person.name }), change });
 
 /** @param {{person: Person, role: string}} member @param {() => unknown} reload */
 function memberRow({ person, role }, reload) {
@@ -89,7 +92,7 @@ function memberRow({ person, role }, reload) {
     (other) => isOwner && other !== role && ['artist', `Make ${ROLES[other]}`, apply(other)],
   );
   const ban =
-    'This also ends the link that they came by, which may be the one that everybody shares. Members stay, and Invite gives you a new link.';
+    'This also ends the link that they came by, which may be the one that everybody shares. Members stay, and you get a new link.';
   const open = (/** @type {MouseEvent} */ event) =>
     menu(event, name, [
       ...roles,

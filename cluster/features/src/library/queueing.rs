@@ -173,10 +173,10 @@ impl Start {
         request: &QueueRequest,
     ) -> Result<Self, ApiError> {
         let (next, now) = match request.when.as_str() {
-            "" | "end" => (false, false),
+            "" | "end" | "list" => (false, false),
             "next" => (true, false),
             "now" => (false, true),
-            _ => return Err(ApiError::Invalid("`when` must be end, next or now".to_owned())),
+            _ => return Err(ApiError::Invalid("`when` must be end, next, now or list".to_owned())),
         };
         let queue = QueueItem { room: request.room.clone(), next, now, ..QueueItem::default() };
         let one = |queue| Self { attempts: vec![attempt(queue)], ..Self::default() };
@@ -224,7 +224,7 @@ impl Start {
             title: title(state, viewer, selection, members.first().ok_or_else(nothing)?.item),
             seed: if request.shuffle { seed(&request.request) } else { 0 },
             first: first.map_or(0, |member| member.key),
-            background: queue.now || selection == Selection::Library,
+            background: starts_list(request, Some(selection)),
         };
         let members = in_play_order(&plan, members);
         let with_state = |wanted: fn(ItemState) -> bool| {
@@ -256,6 +256,11 @@ impl Start {
             },
         })
     }
+}
+
+/// Whether several songs become the room's list, rather than requests.
+fn starts_list(request: &QueueRequest, selection: Option<Selection>) -> bool {
+    matches!(request.when.as_str(), "now" | "list") || selection == Some(Selection::Library)
 }
 
 fn attempt(queue: QueueItem) -> (ItemId, Kind) {

@@ -190,3 +190,51 @@ fn no_evening_is_recorded_below_its_level() {
     jam.listen(5);
     assert!(jam.shard.to_wire().evenings.is_empty());
 }
+
+/// As `party`, at the newest level.
+fn party_with_controls() -> Jam {
+    let mut jam = Jam::at_level(FeatureLevel::CONTROLS, &[150, 5]);
+    jam.play_album(0);
+    jam.does(CAT, Control::Request(vec![151], false));
+    jam.catch_up();
+    jam
+}
+
+#[test]
+fn a_played_song_names_its_request_or_its_list() {
+    let mut jam = party_with_controls();
+    let plan =
+        Some(log::ListPlan { items: vec![152, 153], title: "Late".into(), ..Default::default() });
+    let start = log::StartList { plan, seed: 0, first: 1, now: false };
+    let excerpt =
+        log::Excerpt { keys: vec![1, 2], items: vec![152, 153], total: 2, ..Default::default() };
+    jam.copy(152);
+    assert_eq!(jam.change(ANN, log::change_order::Kind::StartList(start), Some(excerpt)), Ok(()));
+    assert_eq!(jam.listen(3), [1, 151, 152]);
+    let origins = |jam: &Jam| {
+        let played = jam.room().history_at(jam.now);
+        let origins = played.iter().skip(1).map(|entry| jam.shard.origin_of(&code(), entry));
+        origins.map(|origin| (origin.by, origin.list)).collect::<Vec<_>>()
+    };
+    let expected = [(format!("user-{CAT}"), String::new()), (String::new(), "Late".to_owned())];
+    assert_eq!(origins(&jam), expected);
+    assert_eq!(jam.send(ANN, Command::Clear), Ok(()));
+    jam.restart();
+    assert_eq!(origins(&jam), expected);
+}
+
+#[test]
+fn reopening_ends_a_pause_only_after_the_last_song() {
+    let mut jam = party_with_controls();
+    jam.last_song(true);
+    assert_eq!(jam.send(ANN, Command::Pause { entry: None }), Ok(()));
+    jam.last_song(false);
+    assert!(!jam.room().is_playing());
+
+    jam.last_song(true);
+    assert_eq!(jam.listen(9), [1]);
+    assert_eq!(jam.send(ANN, Command::Pause { entry: None }), Ok(()));
+    jam.last_song(false);
+    assert!(jam.room().is_playing());
+    assert_eq!(jam.listen(1), [151]);
+}

@@ -5,7 +5,7 @@ use tui_input::Input;
 use tui_input::backend::crossterm::EventHandler;
 
 use super::{Effect, Model, Overlay, Page, Prompt};
-use crate::join::tui::action::{Action, Control, Motion, View};
+use crate::join::tui::action::{Action, Motion, View};
 use crate::join::tui::command_line::{self, Asked};
 use crate::join::tui::keymap::{self, INTERRUPT};
 use crate::join::tui::messages::Tone;
@@ -45,23 +45,8 @@ impl Model {
             Some(Action::Go(motion)) if self.overlay.is_some() => self.go(motion),
             _ if self.overlay.is_some() => self.overlay = None,
             _ if self.prompt.is_some() => self.type_key(key),
-            // In other players these keys go through the matches. That habit must not skip a song for everybody.
-            Some(Action::Control(Control::Skip)) if name == "n" && self.shows_matches() => {
-                self.go(Motion::Down);
-            }
-            None | Some(Action::Notes) if name == "N" && self.shows_matches() => {
-                self.go(Motion::Up)
-            }
             Some(action) => self.act(action),
             None => {}
-        }
-    }
-
-    fn shows_matches(&self) -> bool {
-        match self.view {
-            View::Queue => !self.queue.query().is_empty(),
-            View::Library => self.library.is_opening() || !self.library.picker().query().is_empty(),
-            _ => false,
         }
     }
 

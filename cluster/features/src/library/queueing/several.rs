@@ -1,5 +1,7 @@
 //! How several songs begin from feature level 12 on: as the room's list, or as requests.
 
+mod filtered;
+
 use jam_engine::error::api_error::ApiError;
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
@@ -13,7 +15,7 @@ use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{
     ChangeOrder, ListPlan, QueueItem, RequestGroup, RequestSongs, StartList, change_order,
 };
-use jam_proto::wire::v1::{Arrangement, QueueReply, QueueRequest};
+use jam_proto::wire::v1::{QueueReply, QueueRequest};
 
 use super::{ATTEMPTS_MAX, Start, expect_first_playable, no_songs, not_in, parse_id, seed, title};
 use crate::library::catalog::Query;
@@ -39,15 +41,17 @@ pub(super) fn start(
     let some = all.first().and_then(item).ok_or_else(|| no_songs(state, viewer, selection))?;
     if let Some(selection) = selection {
         list.plan.title = title(state, viewer, selection, some);
-        if request.arrangement.as_deref().is_some_and(has_filter) {
-            list.plan.title.push_str(" (filtered)");
+        if let Some(how) = request.arrangement.as_deref() {
+            let genre = Selection::parse(&how.genre).map(|it| title(state, viewer, it, some));
+            let is_library = selection == Selection::Library;
+            list.plan.title = filtered::title(&list.plan.title, is_library, genre.as_deref(), how);
         }
     }
     let list = List::new(list.plan, list.by, seed, first);
     let songs = list.play_order(all.to_vec());
     let songs = &songs[songs.iter().position(|slot| slot.key == first).unwrap_or(0)..];
     let whole = state.whole_list(&list, &all, false);
-    let is_list = queue.now || selection == Some(Selection::Library);
+    let is_list = super::starts_list(request, selection);
     let attempt = |slot: &Slot| {
         let change = match is_list {
             true => as_list(&whole, *slot, queue),
@@ -75,11 +79,6 @@ pub(super) fn start(
             ..QueueReply::default()
         },
     })
-}
-
-fn has_filter(how: &Arrangement) -> bool {
-    Arrangement { order: String::new(), reverse: false, seed: 0, ..how.clone() }
-        != Arrangement::default()
 }
 
 /// Explains why a list lacks the chosen song, or all songs, if the room's guests are the reason.
