@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use indicatif::{ProgressBar, ProgressStyle};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::LIKES;
@@ -13,6 +14,7 @@ use serde_json::json;
 use super::{NONE, lock, renew, summary};
 use crate::cli::{DownloadArgs, Options};
 use crate::commands::catalog::{Catalog, is_id};
+use crate::commands::podcasts::Episodes;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::offline::fetch::Fetch;
@@ -39,7 +41,7 @@ struct Update<'a> {
 
 pub(super) async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure> {
     let mut catalog = Catalog::new(options, options.find().await?, String::new())?;
-    let mut ids = resolve(&mut catalog, &args.words).await?;
+    let mut ids = resolve(options, &mut catalog, &args.words).await?;
     let mut cluster = catalog.cluster;
     let store = Store::create(&options.downloads_from(&cluster)?)?;
     renew(options, &mut cluster, None).await?;
@@ -86,7 +88,11 @@ pub(super) async fn download(options: &Options, args: &DownloadArgs) -> Result<(
 }
 
 /// Ids, or words that together name one thing.
-async fn resolve(catalog: &mut Catalog, words: &[String]) -> Result<Vec<String>, Failure> {
+async fn resolve(
+    options: &Options,
+    catalog: &mut Catalog,
+    words: &[String],
+) -> Result<Vec<String>, Failure> {
     if words.iter().all(|word| word == LIKES || is_id(word)) {
         let mut ids = words.to_vec();
         for id in ids.iter_mut().filter(|id| id.starts_with("track-")) {
@@ -100,20 +106,22 @@ async fn resolve(catalog: &mut Catalog, words: &[String]) -> Result<Vec<String>,
             && row.title.to_lowercase() == words.to_lowercase()
     };
     let found = catalog.search_widely(&words, ("", &["podcast"]), 0, CANDIDATES).await?.rows;
-    // The words of a podcast's title also find each of its episodes.
-    let is_best_show = |row: &&Row| {
-        let is_episode_named = found[0].title.to_lowercase() == words.to_lowercase();
-        row.r#type == "podcast"
-            && (row.id == found[0].id || row.id == found[0].album_id && !is_episode_named)
-    };
-    let best_show = found.iter().filter(|row| !row.close).find(is_best_show);
-    match found.iter().find(is_exact).or(best_show) {
-        Some(row) => Ok(vec![row.id.clone()]),
-        None => match catalog.best_match(&words, "").await?.id {
-            // A liked upload also has a song's id.
-            id if id.starts_with("track-") => Ok(vec![catalog.resolve(&id, "").await?.id]),
-            id => Ok(vec![id]),
-        },
+    let best = found.first().filter(|row| !row.close);
+    let best_show = best.filter(|row| row.r#type == "podcast");
+    if let Some(row) = found.iter().find(is_exact).or(best_show) {
+        return Ok(vec![row.id.clone()]);
+    }
+    // Guests and older nodes have no episodes.
+    if let Ok(episodes) = Episodes::load(options, options.output()).boxed_local().await
+        && (best.is_none() || episodes.has_name(&words))
+        && let Some(episode) = episodes.matching(&words).into_iter().next()
+    {
+        return Ok(vec![episode.id]);
+    }
+    match catalog.best_match(&words, "").await?.id {
+        // A liked upload also has a song's id.
+        id if id.starts_with("track-") => Ok(vec![catalog.resolve(&id, "").await?.id]),
+        id => Ok(vec![id]),
     }
 }
 

@@ -75,7 +75,7 @@ async fn in_a_jam_each_listener_has_a_position_and_the_subscription_stays_privat
     assert_eq!(bob.refusal(&format!("add --item {id}")), "item_unknown");
     assert!(bob.all("podcast list").is_empty() && bob.all("search comets").is_empty());
     let episode = ann.each("id", "podcast episodes");
-    assert_eq!(ann.each("id", "search comets"), episode);
+    assert_eq!(ann.each("id", "search comets --type episode"), episode);
     assert_eq!(ann.last("download comets")["id"], episode[0]);
     let show = ann.last("podcast list");
     let title = show["title"].as_str().expect("a title").replace(' ', "+");

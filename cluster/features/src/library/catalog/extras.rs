@@ -34,16 +34,8 @@ pub(super) fn extras(
 ) -> Vec<Row> {
     let wants = |kind: &str| types(request).contains(&kind);
     let mut extras = Vec::new();
-    let person = Author::new(viewer.person(), &request.user);
     if wants("song") {
-        let episodes = state.library().spoken().filter(|item| item.is_episode_of(&person));
-        extras.extend(episodes.map(|item| rows::song(state, item)));
-        let is_extra = |id: &TrackId| {
-            !state
-                .library()
-                .items_of(*id)
-                .any(|item| viewer.sees(item) || item.is_episode_of(&person))
-        };
+        let is_extra = |id: &TrackId| !state.library().items_of(*id).any(|item| viewer.sees(item));
         let tracks: BTreeSet<_> = known_to(state, viewer.person(), room).filter(is_extra).collect();
         extras.extend(tracks.into_iter().filter_map(|id| Some(rows::track(id, state.track(&id)?))));
     }
@@ -52,7 +44,7 @@ pub(super) fn extras(
         extras.extend(lists.iter().map(|list| rows::playlist(state, viewer, list)));
     }
     if wants("podcast") {
-        extras.extend(shows(state, &person));
+        extras.extend(shows(state, &Author::new(viewer.person(), &request.user)));
     }
     extras
 }
