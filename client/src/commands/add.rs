@@ -43,6 +43,7 @@ use crate::print::text;
 use crate::songs::order::Plan;
 use crate::songs::playlist;
 use crate::songs::prepare::{Prepared, Preparer};
+use crate::songs::steady::expect_complete;
 use crate::songs::upload::{Uploaded, known, upload};
 
 /// A file that the cluster holds and that waits to be queued.
@@ -244,6 +245,9 @@ impl Adding<'_> {
             let uploaded =
                 known(&mut self.target.cluster, id).await?.ok_or_else(|| playlist::gone(path))?;
             return Ok(Ready { place, path, id, file: None, uploaded, listed, album_gain: None });
+        }
+        if !self.hosted.contains_key(&place) {
+            expect_complete(path)?;
         }
         let mut bar = self.progress.file(plan, place);
         if self.hosted.contains_key(&place) {

@@ -1,12 +1,16 @@
 //! Files that must not change while they are sent: what is hashed first and read again later must be the same.
 
-use std::path::Path;
-use std::time::SystemTime;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 use jam_proto::error_code::ErrorCode;
+use jam_world::system;
 
 use crate::error::Failure;
 use crate::print::text;
+
+/// An older file is complete even if it is open, as in a program that goes on sharing a download.
+const OPEN_MAX: Duration = Duration::from_secs(300);
 
 /// What a file was like before it was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +38,22 @@ impl Steady {
     }
 }
 
+/// Refuses a file that a program is writing, even if that has stalled. Only Linux shows such programs.
+pub(crate) fn expect_complete(path: &Path) -> Result<(), Failure> {
+    let age = Steady::of(path)?.modified.and_then(|time| time.elapsed().ok());
+    if age.is_some_and(|age| age >= OPEN_MAX) {
+        return Ok(());
+    }
+    // The file itself is the only path below its own.
+    let is_open = |real: PathBuf| !system::files_open_for_writing(&real).is_empty();
+    if system::real_path(path).is_ok_and(is_open) {
+        let message =
+            format!("{} is still being written; add it once it is complete", text::path(path));
+        return Err(Failure::refused(ErrorCode::Changed, message));
+    }
+    Ok(())
+}
+
 /// It is another file by now.
 pub fn changed(path: &Path) -> Failure {
     let message =
@@ -45,9 +65,23 @@ pub fn changed(path: &Path) -> Failure {
 mod tests {
     use std::fs::{File, FileTimes};
     use std::io::Write;
-    use std::time::Duration;
 
     use super::*;
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn a_file_is_refused_while_its_writer_has_it_open() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("song.mp3");
+        let file = File::create(&path).expect("is made");
+        let refused = expect_complete(&path).expect_err("it is open");
+        assert!(refused.to_string().contains("still being written"), "{refused}");
+        file.set_modified(SystemTime::now() - OPEN_MAX).expect("it is ours");
+        assert!(expect_complete(&path).is_ok(), "a finished download that is shared");
+        file.set_modified(SystemTime::now()).expect("it is ours");
+        drop(file);
+        assert!(expect_complete(&path).is_ok());
+    }
 
     #[test]
     fn a_file_that_grows_or_is_written_anew_is_refused() {
