@@ -94,7 +94,8 @@ fn songs_and_albums_are_queued_by_id_or_words() -> Result<()> {
     assert_eq!(site.jam("host", "add Party --find crosing")?[0]["following"], 1);
     site.wait_for_queue(&["Harbour Lights", "Anchor"])?;
     let secret = site.text("host", "search secret", "id")?;
-    site.jam("host", &format!("add --next --item {secret} --item 风"))?;
+    let added = site.titles("host", &format!("add --next --item {secret} --item 风"))?;
+    assert_eq!(added, ["Secret", "随风"]);
     assert_eq!(site.titles("host", "queue")?, ["Harbour Lights", "Secret", "随风", "Anchor"]);
     assert_eq!(site.refusal("host", "add --find nothing like it")?, "item_unknown");
     for line in [

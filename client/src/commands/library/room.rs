@@ -37,6 +37,7 @@ pub async fn add(
     }
     // One id for the whole command: a second run repeats none of its parts.
     let request = RequestId::open(options, &target.cluster, &(&target.room, args))?;
+    let mut backwards: Vec<QueueReply> = Vec::new();
     let adding = async {
         let mut first = None;
         for (at, id) in ids.into_iter().enumerate() {
@@ -53,16 +54,21 @@ pub async fn add(
                 ..Default::default()
             };
             let reply = queue(options, &mut target, asked).await?;
-            show_queued(&reply, output);
             first = first.filter(|_| !args.next).or(Some(reply.entry));
+            if when == "next" {
+                backwards.push(reply);
+            } else {
+                show_queued(&reply, output);
+            }
         }
-        if let Some(entry) = first.filter(|_| !args.flags.now) {
-            order::show::tell_wait(options, &mut target, entry, output).await;
-        }
-        Ok(())
+        Ok(first.filter(|_| !args.flags.now))
     };
-    let outcome = adding.await;
-    request.close(outcome)
+    let outcome: Result<Option<u64>, Failure> = adding.await;
+    backwards.iter().rev().for_each(|reply| show_queued(reply, output));
+    if let Ok(Some(entry)) = outcome {
+        order::show::tell_wait(options, &mut target, entry, output).await;
+    }
+    request.close(outcome.map(drop))
 }
 
 /// Sends a request, for this room and user, and shows the progress of a song that takes long to prepare.
