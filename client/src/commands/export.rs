@@ -1,6 +1,6 @@
 //! `jam export`: the current song and all that follow, as a list that other players open.
 
-mod locations;
+pub(super) mod locations;
 
 use std::collections::BTreeMap;
 use std::path::Path;

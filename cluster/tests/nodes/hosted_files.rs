@@ -80,6 +80,8 @@ async fn hosted_files_are_the_songs_of_the_library_and_play_elsewhere() {
     let duplicate = ann.jam(&["like", "Quokka"]);
     assert!(duplicate["error"].is_null(), "{duplicate}");
     ann.jam(&["playlist", "add", "Mix", text(&duplicate["id"])]);
+    let exported = each(&ann, "location", &["playlist", "export", "Mix"]);
+    assert_eq!(status(exported.last().expect("the upload")), "200");
     fs::copy(ann.path("own.wav"), ann.path("Music/own.wav")).expect("a copy");
     let liked = wait("the merge", async || {
         Some(ann.jam(&["likes"])).filter(|liked| liked["source"] == "Music")

@@ -28,7 +28,7 @@ const SONGS_PER_REQUEST: usize = 100;
 
 /// How a node names a song.
 #[derive(Clone, Copy)]
-pub(super) enum Song {
+pub(in crate::commands) enum Song {
     /// With its song in the library, if the user sees one.
     Track(TrackId, Option<ItemId>),
     Item(ItemId),
@@ -60,7 +60,7 @@ impl Song {
 }
 
 /// One location for each song. Tells the user of those that expire or will not play.
-pub(super) async fn find(
+pub(in crate::commands) async fn find(
     options: &Options,
     cluster: &mut ClusterConnection,
     base: &str,

@@ -3,12 +3,14 @@
 use std::path::Path;
 
 use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::library::Selection;
 use jam_proto::wire::v1::{Playlist, PlaylistEntry, WatchPlaylistsRequest};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::service::{Service, row_of};
 use crate::cli::{Options, Page, Which};
+use crate::commands::export::locations::{self, Song};
 use crate::error::{Failure, malformed};
 use crate::print::output::Output;
 use crate::print::{rows, text};
@@ -96,9 +98,16 @@ impl Service<'_> {
         let row = row_of(&self.find(which).await?);
         let ((_, entries), base) =
             (self.entries(&row.id, Page::default()).await?, self.base_url().await?);
+        let tracks: Vec<Song> = entries.iter().filter_map(track_without_file).collect();
+        let cluster = &mut self.catalog.cluster;
+        let finding = locations::find(self.options, cluster, &base, &tracks, self.output);
+        let mut urls = Box::pin(finding).await?.into_iter();
         let located: Vec<_> = entries
             .iter()
-            .filter_map(|entry| Some((entry, location(entry, prefix, &base)?)))
+            .filter_map(|entry| match track_without_file(entry) {
+                Some(_) => Some((entry, urls.next()?)),
+                None => Some((entry, file_location(entry, prefix)?)),
+            })
             .collect();
         if !self.output.is_json() {
             self.output.line(format!("#EXTM3U\n#PLAYLIST:{}", text::clean(&row.title)));
@@ -243,11 +252,19 @@ fn print_table<T>(
     }
 }
 
+/// It is named by its track, which an import recognizes.
+fn track_without_file(entry: &PlaylistEntry) -> Option<Song> {
+    let song = entry.song.as_ref().filter(|_| entry.path.is_empty())?;
+    match Selection::parse(&format!("track-{}", song.track))? {
+        Selection::Track(track) => Some(Song::Track(track, None)),
+        _ => None,
+    }
+}
+
 /// A line of M3U.
-fn location(entry: &PlaylistEntry, prefix: &Path, base_url: &str) -> Option<String> {
-    let track = &entry.song.as_ref()?.track;
+fn file_location(entry: &PlaylistEntry, prefix: &Path) -> Option<String> {
     if entry.path.is_empty() {
-        return (!track.is_empty()).then(|| format!("{base_url}/audio/{}", text::clean(track)));
+        return None;
     }
     let path = prefix.join(&entry.path).to_string_lossy().replace(char::is_control, "?");
     // Players would take it for a comment, or trim it.
