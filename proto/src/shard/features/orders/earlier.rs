@@ -15,9 +15,18 @@ impl Shard {
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
         let earlier = order.earlier.len();
+        let history = order.history.len();
         order.back()?;
         let is_earlier = order.earlier.len() < earlier;
-        if is_earlier && order.current.iter().any(|row| self.is_before_visit(row, act)) {
+        // After an undone list, the order's history does not end as the room's does, which the caller has checked.
+        let is_from_history = self.has_controls() && order.history.len() < history;
+        let was_played = |row: &Row| {
+            self.rooms[act.code].history().any(|entry| Some(entry.track) == self.track_of(row))
+        };
+        let is_hidden = |row: &Row| {
+            self.is_before_visit(row, act) && (is_earlier || is_from_history && was_played(row))
+        };
+        if order.current.iter().any(is_hidden) {
             return Err(Rejection::NoHistory);
         }
         let events = self.store_order(order, Cause::Back, act);

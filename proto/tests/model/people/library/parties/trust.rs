@@ -171,3 +171,32 @@ fn closing_a_party_that_went_on_after_its_last_song_completes_the_recap() {
         assert_eq!(catalog.recap_of(BOB), expected);
     }
 }
+
+#[test]
+fn an_undone_list_takes_no_guest_to_a_song_from_before_their_arrival() {
+    let mut catalog = Catalog::before_the_party();
+    catalog.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::CONTROLS.0 }));
+    let current = |catalog: &Catalog| {
+        let room = catalog.0.shard.room(&room()).expect("the room");
+        room.queue_at(room.last_effective())[0].id
+    };
+    let skip = |catalog: &mut Catalog| {
+        let entry = current(catalog);
+        catalog.0.does(BOB, Command::Skip { entry });
+        catalog.0.now_secs += 10;
+    };
+    for item in 1..=2 {
+        catalog.does(BOB, Kind::QueueItem(song(item)));
+    }
+    skip(&mut catalog);
+    catalog.arrive(SAM);
+    catalog.does(BOB, open(&["music"]));
+    catalog.play_library(vec![3, 4]);
+    skip(&mut catalog);
+    catalog.does(BOB, order(log::change_order::Kind::UndoList(true), Vec::new()));
+    catalog.0.now_secs += 10;
+
+    let back = Command::Back { entry: Some(current(&catalog)) };
+    assert_eq!(catalog.0.send(SAM, SAM, back.clone()), Some(Rejection::NoHistory));
+    catalog.0.does(BOB, back);
+}
