@@ -107,6 +107,30 @@ fn a_repeated_album_keeps_its_gain() {
 }
 
 #[test]
+fn an_album_that_previous_reaches_behind_a_later_list_keeps_its_gain() {
+    for is_requested in [false, true] {
+        let mut jam = Jam::at_level(FeatureLevel::MASTERED, &[2, 3]);
+        register(&mut jam, "", &[INTRO, CALM, LOUD, LOUD, LOUD]);
+        if is_requested {
+            jam.does(ANN, Control::Request(vec![1, 2], false));
+        } else {
+            jam.play_album(0);
+        }
+        assert_eq!(heard_gains(&mut jam, 2), [-600; 2]);
+        let songs = jam.albums[1].clone();
+        let source = Source::Album;
+        jam.does(ANN, Control::Start { source, songs, first: 1, seed: 0, now: true });
+        for song in [3, 2, 1] {
+            jam.does(ANN, Control::Previous);
+            jam.catch_up();
+            assert_eq!(jam.heard(), Some(song));
+            assert!(song == 3 || gain(&jam) == -600, "song {song}, requested: {is_requested}");
+        }
+        assert_eq!(heard_gains(&mut jam, 2), [-600; 2]);
+    }
+}
+
+#[test]
 fn a_song_that_would_clip_is_lowered() {
     let mut jam = library(&[INTRO, ABOVE_FULL_SCALE]);
     jam.play_album(0);

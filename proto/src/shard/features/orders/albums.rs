@@ -32,7 +32,8 @@ impl Section {
             let songs = list.playable().map(|slot| (RowId::List(slot.key), slot.item));
             return Some(Self { first_entry: list.id, songs: songs.collect() });
         }
-        let rows = order.history.iter().chain(&order.current).chain(&order.requests);
+        let played = order.earlier.iter().chain(&order.history);
+        let rows = played.chain(&order.current).chain(&order.requests);
         let songs =
             rows.filter(|it| it.group == row.group).filter_map(|it| Some((it.id, it.item?)));
         (row.group != 0).then(|| Self { first_entry: row.group, songs: songs.collect() })
@@ -59,6 +60,9 @@ impl Shard {
 
     /// `None` unless a neighbour of the row is from its album. A book is heard once, so an estimate would leave all of it too quiet.
     fn album_gain(&self, row: &Row, order: &Order, room: &Room) -> Option<Gain> {
+        if row.is_from_list {
+            return self.last_album_gain(row, room);
+        }
         let item = self.library.item(row.item?).filter(|it| !self.library.is_spoken(it.id))?;
         let Section { first_entry, songs } = Section::of(order, row)?;
         let album = item.details().album_group()?;
@@ -79,6 +83,14 @@ impl Shard {
         let entries = entries.filter(|entry| is_of_run(entry) && self.may_lead_album(entry));
         let first = entries.min_by_key(|entry| entry.id).map(|entry| entry.gain);
         first.or_else(|| run.iter().filter_map(|item| self.expected_gain(item)).min())
+    }
+
+    /// A row that has outlasted its list has no neighbours, so it repeats the album gain of its song's last entry.
+    fn last_album_gain(&self, row: &Row, room: &Room) -> Option<Gain> {
+        let track = self.track_of(row)?;
+        let entries = room.history().cloned().chain(room.queue_at(room.last_effective()));
+        let last = entries.filter(|entry| entry.track == track).max_by_key(|entry| entry.id)?;
+        self.album_gain_in(&last.song)
     }
 
     /// The first of `items`, as far as they are from this album.
