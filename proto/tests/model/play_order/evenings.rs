@@ -238,3 +238,15 @@ fn reopening_ends_a_pause_only_after_the_last_song() {
     assert!(jam.room().is_playing());
     assert_eq!(jam.listen(1), [151]);
 }
+
+#[test]
+fn a_song_that_previous_takes_from_an_earlier_list_is_no_request() {
+    let mut jam = Jam::at_level(FeatureLevel::CONTROLS, &[2]);
+    jam.play_album(0);
+    jam.play_album(0);
+    jam.does(ANN, Control::Previous);
+    assert_eq!(jam.listen(1), [1]);
+    let played = jam.room().history_at(jam.now).pop().expect("the song has ended");
+    jam.does(CAT, Control::Request(vec![2], false));
+    assert_eq!(jam.shard.origin_of(&code(), &played).by, "");
+}

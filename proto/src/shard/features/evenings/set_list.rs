@@ -142,7 +142,8 @@ pub(super) fn set_list_song(
         order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id))
     });
     // In an order, an entry without a row has come again by repeat.
-    let is_request = row.as_ref().map_or(order.is_none(), |row| row.id.key().is_none());
+    let is_request =
+        row.as_ref().map_or(order.is_none(), |row| row.id.key().is_none() && !row.is_from_list);
     let by = Some(&entry.added_by).filter(|by| is_request && !by.is_automatic());
     let is_of_list = order.and_then(|it| it.row_of(entry.id)?.key()).is_some();
     let list = order.and_then(|it| it.list());
