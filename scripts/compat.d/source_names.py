@@ -45,6 +45,9 @@ def record() -> set[str]:
         named = source.replace("jam_folder(", "HOME_VARIABLE")
         used = "".join(value for name, value in constants if name in named)
         entries |= {f"env {part} {it}" for it in re.findall(VARIABLE, source) + re.findall(r'"(\w+)"', used)}
+        # The pulseaudio crate reads this variable to find the server.
+        if "pulseaudio::socket_path_from_env(" in source:
+            entries.add(f"env {part} XDG_RUNTIME_DIR")
     for file in Path("proto/wire").rglob("*.proto"):
         entries.update(protobuf(file.read_text()), api_names.json_routes(file.read_text()))
     for file in Path("scripts").iterdir():
