@@ -292,7 +292,12 @@ impl Fetcher {
     }
 
     fn refused(&self, address: &Address, status: &tonic::Status) -> FetchError {
-        let CallError { code, message, .. } = CallError::of(status);
+        let error = CallError::of(status);
+        // A member's machine may run a cluster of its own by now, which says nothing about the login at the other nodes.
+        if error.is_from_other_cluster() && self.nodes.all().len() > 1 {
+            return FetchError::Passing;
+        }
+        let CallError { code, message, .. } = error;
         match code.kind() {
             ErrorKind::Refused if code == ErrorCode::ManifestChanged => FetchError::Changed,
             ErrorKind::Refused => {
@@ -318,10 +323,25 @@ fn is_loopback(address: &Address) -> bool {
 #[cfg(test)]
 mod tests {
     use jam_link::{Addresses, Bearer};
+    use jam_proto::people::Denial;
     use jam_world::World;
 
     use super::*;
     use crate::net::connection::Dialer;
+
+    #[test]
+    fn a_node_of_another_cluster_is_reported_only_if_it_is_the_only_one() {
+        let lasts = |nodes: &str, denial: Denial| {
+            let all = nodes.parse::<Addresses>().expect("addresses").0;
+            let dialer = Dialer::new(World::real(), Bearer::default());
+            let fetcher = Fetcher::new(NodeDirectory::new(dialer, all.clone()));
+            let status = denial.code().status(denial.to_string());
+            matches!(fetcher.refused(&all[0], &status), FetchError::Lasting(_))
+        };
+        assert!(!lasts("a:1 b:1", Denial::OtherCluster));
+        assert!(lasts("a:1", Denial::OtherCluster));
+        assert!(lasts("a:1 b:1", Denial::LoggedOut));
+    }
 
     #[test]
     fn a_node_on_this_machine_is_asked_first_and_soon_again() {
