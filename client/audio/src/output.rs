@@ -15,6 +15,8 @@ use super::{AudioError, PlayerConfig};
 const RELEASE_AFTER_NS: i64 = 30_000_000_000;
 /// About how long it takes to open a device and to learn its timing.
 const WAKE_NS: i64 = 80_000_000;
+/// A device that returns during a long pause stays open this long, so that its delay is known at the next Play.
+const MEASURE_NS: i64 = 1_000_000_000;
 /// A device that has not asked for audio for this long counts as hung.
 const HANGS_AFTER_NS: i64 = 2_000_000_000;
 /// The same for a device that was just opened. A suspended Bluetooth sink needs seconds to start.
@@ -139,6 +141,7 @@ impl Output {
                 renderer.attach(ring, device.rate, device.settle);
                 self.state = State::Open(Box::new(device));
                 self.hangs_at_ns = now + STARTS_WITHIN_NS;
+                self.needed_ns = self.needed_ns.max(now + MEASURE_NS - RELEASE_AFTER_NS);
             }
             Err(error) => {
                 let pause_ns = ((now - began_ns) * RETRY_FACTOR).clamp(RETRY_NS_MIN, RETRY_NS_MAX);
