@@ -47,7 +47,7 @@ pub(super) struct Wanted<'a> {
     pub is_host_named: bool,
 }
 
-/// The settings of ALSA's `pulse` plugin.
+/// The settings of ALSA's `pulse` plugin, or of its `pipewire` plugin if that names a sink.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Plugin {
     pub server: Option<String>,
@@ -75,6 +75,11 @@ impl Plugin {
             let next = match setting("type").map(String::as_str) {
                 Some("pulse") => {
                     return Some(Self { server: given("server"), sink: given("device") });
+                }
+                // A number is no sink's name: -1 means the default, and others are ids of PipeWire's own protocol.
+                Some("pipewire") if given("server").is_none() && setting("channels").is_none() => {
+                    let sink = given("playback_node").filter(|it| it.parse::<i64>().is_err())?;
+                    return Some(Self { server: None, sink: Some(sink) });
                 }
                 Some("plug") if !remixes => format!("{path}.slave.pcm"),
                 Some("asym") => format!("{path}.playback.pcm"),
@@ -168,6 +173,10 @@ mod tests {
             ("mono.type", "plug"),
             ("mono.slave.pcm", "den"),
             ("mono.ttable.1.0", "1"),
+            ("native.type", "pipewire"),
+            ("native.playback_node", "-1"),
+            ("fixed.type", "pipewire"),
+            ("fixed.playback_node", "headphones"),
             ("card.type", "hw"),
             ("loop", "loop"),
         ];
@@ -177,10 +186,10 @@ mod tests {
         for pcm in ["pulse", "default", "duplex"] {
             assert_eq!(sink_of(pcm), Some(None), "{pcm}");
         }
-        for pcm in ["den", "wrapped"] {
+        for pcm in ["den", "wrapped", "fixed"] {
             assert_eq!(sink_of(pcm), Some(Some("headphones".to_owned())), "{pcm}");
         }
-        for pcm in ["mono", "card", "loop", "unknown"] {
+        for pcm in ["mono", "native", "card", "loop", "unknown"] {
             assert_eq!(sink_of(pcm), None, "{pcm}");
         }
     }
