@@ -123,7 +123,7 @@ pub(crate) async fn play_offline(
     };
     let ended = tokio::select! {
         ended = showing => ended,
-        Some(()) = OptionFuture::from(args.stay.map(sleep)) => Ok(()),
+        Some(()) = OptionFuture::from(args.stay.map(sleep)) => player.expect_output(),
         () = end.recv() => Ok(()),
     };
     ended.and(player.stop())

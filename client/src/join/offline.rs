@@ -44,6 +44,8 @@ pub(super) struct OfflinePlayer {
     /// `None` without an output.
     plays: Option<PlayCounter>,
     has_started: bool,
+    /// Whether the output was missing at the last step.
+    lacked_output: bool,
 }
 
 impl OfflinePlayer {
@@ -67,10 +69,19 @@ impl OfflinePlayer {
         };
         let has_output = config.output != OutputSpec::None;
         let plays = has_output.then(|| PlayCounter::new(&downloaded.store)).transpose()?;
-        let player = Player::start(&world, config, inputs.clone())
+        let player = Player::start_or_wait(&world, config, inputs.clone())
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
-        let mut this =
-            Self { user, player, downloaded, world, room, inputs, plays, has_started: false };
+        let mut this = Self {
+            user,
+            player,
+            downloaded,
+            world,
+            room,
+            inputs,
+            plays,
+            has_started: false,
+            lacked_output: false,
+        };
         for &track in queue.iter().take(QUEUE_ENTRIES_MAX) {
             this.fold(&Command::Enqueue { track, next: false, title: String::new() }, now, now)?;
         }
@@ -90,9 +101,16 @@ impl OfflinePlayer {
         &self.room
     }
 
-    /// When a command that is applied now takes effect.
+    /// When a command that is applied now takes effect. A released output needs longer than [`LEAD`].
     pub fn settled(&self) -> SharedTime {
-        self.now() + LEAD
+        let reach = Flicks::from_nanos(self.player.status().response.reach_ns.unwrap_or(0));
+        (self.now() + LEAD.max(reach)).max(self.room.last_effective())
+    }
+
+    /// Fails if the output has never come.
+    pub fn expect_output(&self) -> Result<(), Failure> {
+        let trouble = self.player.status().trouble.filter(|_| !self.player.has_opened());
+        trouble.map_or(Ok(()), |why| Err(Failure::refused(ErrorCode::Audio, why)))
     }
 
     pub fn look(&self) -> ListenerSnapshot {
@@ -113,7 +131,10 @@ impl OfflinePlayer {
             self.inputs.clock.store(Some(Arc::new(clock_view(&self.world))));
         }
         let status = self.player.status();
-        if !self.has_started && status.state != PlayerState::Joining {
+        // An output that has just come gets one step to learn its timing.
+        let has_output = status.trouble.is_none() && !self.lacked_output;
+        self.lacked_output = status.trouble.is_some();
+        if !self.has_started && has_output && status.state != PlayerState::Joining {
             self.has_started = true;
             let entry = self.room.at(self.settled()).entry.map(|entry| entry.id);
             self.apply(&Command::Play { entry })?;

@@ -31,6 +31,7 @@ pub(in crate::join) async fn run(
     let mut screen = Screen::open(output, args.headless);
     let mut keys = keys::read(screen.may_be_live(), keys::meaning, || Key::Quit);
     let mut notices = Notices::new(output.is_json());
+    notices.omit_start();
     let (mut volume, mut with_keys) = (Volume::new(args.volume), false);
     let line = |problem: Failure| match output.is_json() {
         true => error_json(&problem).to_string(),
@@ -43,7 +44,8 @@ pub(in crate::join) async fn run(
             return Ok(());
         }
         // Until the first song begins, the room is paused, though nobody has paused it.
-        if look.status.state != PlayerState::Paused || look.status.frame > 0 {
+        let has_begun = look.status.state != PlayerState::Paused || look.status.frame > 0;
+        if has_begun || look.status.trouble.is_some() {
             let news = notices.of_status(&look.status, true, look.room.as_deref());
             news.into_iter().for_each(|line| screen.tell(line));
         }
