@@ -28,8 +28,6 @@ use crate::listener::{Listener, ListenerConfig, Relay};
 use crate::print::text;
 use crate::songs::disk::DiskCache;
 
-/// The default of `jam join`, which uses the same folder.
-const CACHE_BYTES: u64 = 1 << 30;
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(typed: &Options, mut args: BridgeArgs) -> Result<(), Failure> {
@@ -51,7 +49,7 @@ pub(super) async fn run(typed: &Options, mut args: BridgeArgs) -> Result<(), Fai
             () = end.recv() => {}
         }
     };
-    serve(&options, target, &args.flags, !args.no_normalize, stop).await
+    serve(&options, target, &args.flags, !args.no_normalize, args.cache_mb, stop).await
 }
 
 /// Bridges the room until `stop`, or until the user may no longer hear it. Dropping the future closes all streams too.
@@ -60,6 +58,7 @@ pub(super) async fn serve(
     mut target: Target,
     flags: &BridgeFlags,
     normalizes: bool,
+    cache_mb: u64,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Failure> {
     let (user, state_file) = (options.author()?, state_file(options, flags)?);
@@ -74,7 +73,7 @@ pub(super) async fn serve(
         error => Failure::refused(ErrorCode::Local, explain(&error)),
     })?;
     let bridge = Arc::new(bridge);
-    let mut listener = listen(options, &target, player(input, ahead_ns, normalizes))?;
+    let mut listener = listen(options, &target, cache_mb, player(input, ahead_ns, normalizes))?;
     let instance = state_file.to_string_lossy();
     let mut link = BridgeLink::new(&listener, bridge.clone(), &instance, flags.only_me);
     let (refusal, refusals) = watch::channel(None);
@@ -99,10 +98,15 @@ fn state_file(options: &Options, flags: &BridgeFlags) -> Result<PathBuf, Failure
     std::path::absolute(path).map_err(|error| Failure::local("can't use --bridge-state", error))
 }
 
-fn listen(options: &Options, target: &Target, player: PlayerConfig) -> Result<Listener, Failure> {
+fn listen(
+    options: &Options,
+    target: &Target,
+    cache_mb: u64,
+    player: PlayerConfig,
+) -> Result<Listener, Failure> {
     let (cluster, folder) = (&target.cluster, options.cache_dir()?.join("songs"));
     let cannot = format!("can't use the song cache in {}", folder.display());
-    let cache = DiskCache::open(cluster.dialer().world(), folder, CACHE_BYTES);
+    let cache = DiskCache::open(cluster.dialer().world(), folder, cache_mb.saturating_mul(1 << 20));
     let config = ListenerConfig {
         dialer: cluster.dialer().clone(),
         cluster: cluster.id().to_vec(),

@@ -21,6 +21,9 @@ pub(crate) struct BridgeArgs {
     /// Turn off loudness normalization
     #[arg(long)]
     pub no_normalize: bool,
+    /// The maximum size of the song cache, in MiB
+    #[arg(long, hide_short_help = true, default_value_t = 1024, value_name = "MIB")]
+    pub cache_mb: u64,
     #[command(subcommand)]
     pub verb: Option<BridgeVerb>,
     #[command(flatten)]

@@ -37,5 +37,5 @@ async fn serve(party: &Party<'_>) -> Result<(), Failure> {
     let listens_on = (!has_both_families).then_some(args.listen.ip());
     flags.bridge_address = flags.bridge_address.or(listens_on);
     let target = Target::new(user, user.find().await?, room.clone());
-    bridge::serve(user, target, &flags, true, pending()).await
+    bridge::serve(user, target, &flags, true, args.cache_mb, pending()).await
 }
