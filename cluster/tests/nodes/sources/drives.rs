@@ -163,11 +163,17 @@ async fn the_limits_apply_to_the_tracks_of_an_image() {
     let tracks = [(1, "00:00"), (2, "00:01"), (3, "2299:58")]
         .map(|(number, start)| format!("TRACK {number:02} AUDIO\nINDEX 01 {start}:00\n"));
     music.write("image.cue", format!("FILE \"image.wav\" WAVE\n{}", tracks.concat()).as_bytes());
-    let (cluster, room) = start(1, &music).await;
+    let (mut cluster, room) = start(1, &music).await;
     let status = scan(&cluster.address(1)).await;
     let reasons = skipped(&status);
     assert_eq!(status.items, 2, "{reasons:?}");
     assert!(reasons["image.wav"].contains("track 2 is longer"), "{reasons:?}");
     assert!(reasons["book.m4b"].contains("jam podcast add"), "{reasons:?}");
     assert_eq!(queue(&cluster, &room, 2).await.expect("the last track").frames, 16_000);
+
+    cluster.kill(1);
+    cluster.run(1);
+    let address = cluster.address(1);
+    let status = until(&address, |status| skipped(status).contains_key("image.wav")).await;
+    assert_eq!((status.items, status.missing), (2, 0));
 }

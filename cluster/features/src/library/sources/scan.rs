@@ -172,10 +172,11 @@ impl<'a> Scan<'a> {
             let state = folder.state.borrow();
             state.is_unattended || state.has_unfinished
         };
+        let is_first = folder.state.borrow().scanned_unix == 0;
         let level = changes.group.read(Shard::level);
         let walk = folder.root.clone().run(Lane::Scan, move |root| {
             let walk = Walk::new(root).map(|walk| walk.at_level(level));
-            walk.map(|walk| walk.for_scan((&known, source), unindexed, notifications))
+            walk.map(|walk| walk.for_scan((&known, source), unindexed, notifications, is_first))
         });
         Ok(Self {
             walk: walk.await?.map_err(unlistable)?,

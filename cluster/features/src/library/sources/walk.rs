@@ -9,8 +9,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use jam_files::{cue, names};
+use jam_media::SECTORS_PER_SEC;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, Library, SourceId};
+use jam_proto::limits::SONG_SECS_MAX;
 use jam_world::{FileKind, Stat};
 
 use self::pictures::{File, Pictures};
@@ -66,6 +68,8 @@ pub(super) struct Walk {
     /// The items whose files were not listed yet, with their stamps.
     unseen: BTreeMap<Vec<u8>, Vec<(ItemId, u64)>>,
     unindexed_before: Arc<BTreeMap<PathBuf, Unindexed>>,
+    /// The images that are read although they have not changed.
+    incomplete: BTreeSet<Vec<u8>>,
     notifications: Option<Arc<Notifications>>,
     real_root: PathBuf,
     data: Option<PathBuf>,
@@ -89,16 +93,25 @@ impl Walk {
     }
 
     /// Leaves out the files that are known, and watches the folders.
+    /// Why a track was left out is not stored, so the first scan since the node's start reads its image again.
     pub fn for_scan(
         mut self,
         (library, source): (&Library, SourceId),
         unindexed_before: Arc<BTreeMap<PathBuf, Unindexed>>,
         notifications: Arc<Notifications>,
+        is_first: bool,
     ) -> Self {
+        let mut images = BTreeMap::<Vec<u8>, BTreeSet<(u32, u32)>>::new();
         for item in library.items().filter(|it| it.source == Some(source) && !it.is_missing) {
             let file = item.details().file.unwrap_or_default();
+            let sectors = (file.cue_start, file.cue_end);
+            if is_first && sectors != (0, 0) {
+                images.entry(file.path.clone()).or_default().insert(sectors);
+            }
             self.unseen.entry(file.path).or_default().push((item.id, file.stamp));
         }
+        images.retain(|_, tracks| lacks_long_track(tracks));
+        self.incomplete = images.into_keys().collect();
         Self { unindexed_before, notifications: Some(notifications), ..self }
     }
 
@@ -225,7 +238,8 @@ impl Walk {
             let stamp = stamp::of(&stat, own.into_iter().fold(companions, mix));
             let known = self.unseen.remove(path.as_os_str().as_encoded_bytes()).unwrap_or_default();
             let verdict = self.unindexed_before.get(&path).filter(|it| it.stamp == Some(stamp));
-            let has_changed = known.iter().any(|(_, indexed)| *indexed != stamp);
+            let has_changed = known.iter().any(|(_, indexed)| *indexed != stamp)
+                || self.incomplete.contains(path.as_os_str().as_encoded_bytes());
             if let Some(verdict) = verdict.filter(|_| !has_changed) {
                 self.unindexed.insert(path, verdict.clone());
             } else if known.is_empty() || has_changed {
@@ -256,6 +270,19 @@ impl Walk {
     fn skip(&mut self, path: PathBuf, reason: String) {
         self.unindexed.insert(path, Unindexed { stamp: None, reason: Some(reason) });
     }
+}
+
+/// `tracks` are the first and last sectors of an image's items. The last track of a sheet ends at 0.
+fn lacks_long_track(tracks: &BTreeSet<(u32, u32)>) -> bool {
+    let mut previous_end = 0;
+    for &(start, end) in tracks {
+        let gap = start.saturating_sub(previous_end);
+        if u64::from(gap / SECTORS_PER_SEC) >= SONG_SECS_MAX {
+            return true;
+        }
+        previous_end = end;
+    }
+    previous_end != 0
 }
 
 /// Joins with `/` on every system, since nodes of any system read the catalog's paths.
