@@ -168,6 +168,22 @@ async fn a_folder_without_songs_is_reported_and_plays_once_it_has_one() {
 }
 
 #[tokio::test]
+async fn a_drive_that_is_away_at_the_start_is_reported_when_it_is_back() {
+    let ann = Home::new("ann");
+    let (mut host, _) = ann.silent(&["Music"]).await;
+    ann.notice("library").await;
+    assert!(host.end(Signal::TERM).success());
+    fs::rename(ann.path("Music"), ann.path("away")).expect("unplugged");
+    let _host = ann.silent(&["Music"]).await;
+    let says = |line: &Value, words: &str| {
+        line["message"].as_str().is_some_and(|message| message.contains(words))
+    };
+    ann.line(|line| says(line, "Music: the folder can't be read")).await;
+    fs::rename(ann.path("away"), ann.path("Music")).expect("plugged in");
+    ann.line(|line| says(line, "Music: the folder is back")).await;
+}
+
+#[tokio::test]
 async fn a_password_reset_stops_nothing_and_closing_leaves_silence() {
     let ann = Home::new("ann");
     let (mut host, first) = ann.silent(&["Music"]).await;

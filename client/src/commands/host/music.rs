@@ -14,6 +14,7 @@ use super::party::Party;
 use crate::cli::Options;
 use crate::commands::View;
 use crate::commands::edit::Editor;
+use crate::commands::hosted::folders::MusicFolder;
 use crate::commands::order::read;
 use crate::commands::party::begin_evening;
 use crate::commands::preparation::PreparationLines;
@@ -24,6 +25,8 @@ use crate::print::text;
 /// While the first song is awaited, and afterwards.
 const FAST_POLL: Duration = Duration::from_millis(100);
 const SLOW_POLL: Duration = Duration::from_secs(1);
+/// While a folder is offline, which may be for the whole party.
+const AWAY_POLL: Duration = Duration::from_secs(3);
 /// The node copies and decodes the first song before it answers.
 const FIRST_COPY_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long the party waits for a scan to find queued songs of a dropped folder in an unrelated one.
@@ -67,9 +70,11 @@ fn offered(status: &wire::LibraryStatus) -> u32 {
     status.items.saturating_sub(dropped.map(|source| source.items).sum())
 }
 
-/// Starts the music as soon as there is some, and reports the result of the scan.
-pub(super) async fn start(party: &Party<'_>) {
+/// Starts the music as soon as there is some, and reports the result of the scan. Returns the host's folders that it reported as offline.
+pub(super) async fn start(party: &Party<'_>) -> Vec<String> {
     let state = party.folder.state();
+    let own: Vec<_> = state.music.iter().map(|it| MusicFolder::split(it).source_name()).collect();
+    let mut away = Vec::new();
     // A machine that joins leaves the queue as it finds it.
     let (mut is_started, mut is_reported) = (state.is_joined, false);
     let (request, mut last_failure) = (hex::encode(rand::random::<[u8; 16]>()), None);
@@ -94,6 +99,12 @@ pub(super) async fn start(party: &Party<'_>) {
                     );
                 }
                 notice(&party.user, "library", &text).await;
+                for source in status.sources.iter().filter(|it| !it.online && !it.dropped) {
+                    let name = source.name.split('@').next().unwrap_or_default();
+                    if !source.problem.is_empty() && own.iter().any(|it| it == name) {
+                        away.push(source.name.clone());
+                    }
+                }
             }
             Ok::<(), Failure>(())
         };
@@ -105,6 +116,25 @@ pub(super) async fn start(party: &Party<'_>) {
         }
         let is_urgent = !is_started && !is_reported && last_failure.is_none();
         sleep(if is_urgent { FAST_POLL } else { SLOW_POLL }).await;
+    }
+    away
+}
+
+/// Says when each of the folders that were `away` is back and scanned.
+pub(super) async fn report_returns(party: &Party<'_>, mut away: Vec<String>) {
+    while !away.is_empty() {
+        sleep(AWAY_POLL).await;
+        let Ok(status) = status(&party.admin).await else { continue };
+        for source in &status.sources {
+            let is_back = source.online && !source.scanning && source.scanned_unix > 0;
+            if is_back && away.contains(&source.name) {
+                away.retain(|name| *name != source.name);
+                let name = text::clean(&source.name);
+                let songs = text::count(source.items as usize, "song");
+                let text = format!("{name}: the folder is back, with {songs}.");
+                notice(&party.user, "library", &text).await;
+            }
+        }
     }
 }
 

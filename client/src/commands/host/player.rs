@@ -94,8 +94,9 @@ impl<'a> Player<'a> {
         let mut playing = pin!(play(&party, self.leave_at));
         let start_music = async {
             if !self.has_started_music {
-                music::start(&party).await;
+                let away = music::start(&party).await;
                 self.has_started_music = true;
+                music::report_returns(&party, away).await;
             }
         };
         let background = async { tokio::join!(watch::run(&party, link), start_music).0 };
