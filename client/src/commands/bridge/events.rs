@@ -3,11 +3,13 @@
 use std::convert::Infallible;
 use std::future::pending;
 use std::io::{IsTerminal, stdout};
+use std::time::Duration;
 
 use jam_bridge::{Bridge, State, Status};
 use jam_proto::room::Room;
 use serde_json::{Value, json};
 use tokio::sync::watch;
+use tokio::time::{MissedTickBehavior, interval};
 
 use super::devices;
 use crate::cli::Options;
@@ -15,10 +17,12 @@ use crate::join::screen;
 use crate::listener::bridge_link::device_to_wire;
 use crate::print::text;
 
+const ADDRESS_INTERVAL: Duration = Duration::from_secs(5);
+
 /// An object for programs, and a text for people.
 type Event = (Value, String);
 
-/// Prints where the bridge serves, and then each change of its devices.
+/// Prints where the bridge serves, and then each change of its devices or of its Snapcast address.
 pub(super) async fn print(
     options: &Options,
     room: &Room,
@@ -27,6 +31,9 @@ pub(super) async fn print(
 ) -> Infallible {
     let (mut status, mut shown) = (bridge.status(), Status::default());
     status.mark_changed();
+    let mut snapcast = bridge.snapcast_address();
+    let mut address_checks = interval(ADDRESS_INTERVAL);
+    address_checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut events = vec![started(room, bridge)];
     loop {
         for (object, text) in events {
@@ -40,6 +47,16 @@ pub(super) async fn print(
                 changes(&before, &shown)
             }
             Ok(()) = refusals.changed() => refusals.borrow().iter().map(|why| refused(why)).collect(),
+            _ = address_checks.tick(), if snapcast.is_some() => {
+                // Without a network, the address is the loopback one.
+                let now = bridge.snapcast_address().filter(|it| !it.ip().is_loopback());
+                if now.is_none() || now == snapcast {
+                    Vec::new()
+                } else {
+                    snapcast = now;
+                    vec![started(room, bridge)]
+                }
+            }
             else => pending().await,
         };
     }
