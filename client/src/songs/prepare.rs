@@ -175,7 +175,11 @@ fn check_offer(path: &Path, bytes: u64, refusal: Refusal) -> Result<(), Failure>
 
 fn cut(image: &Path, track: &cue::Track, header: &Header) -> Result<NamedTempFile, Failure> {
     if u64::from(header.length_ms) > SONG_SECS_MAX * 1000 {
-        return Err(unsupported(Refusal::TooLong { limit_secs: SONG_SECS_MAX }));
+        let number = header.details.number;
+        let message = format!(
+            "track {number} is longer than {SONG_SECS_MAX} seconds, the limit; split it in the cue sheet"
+        );
+        return Err(Failure::refused(ErrorCode::UnsupportedSong, message));
     }
     let mut wav = NamedTempFile::with_prefix("jam-track-")
         .map_err(|error| Failure::local("can't create a temporary file; check TMPDIR", error))?;
