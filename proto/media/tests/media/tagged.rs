@@ -1,7 +1,10 @@
 //! Which of a file's tags are shown, wherever they stand, and that none of them is taken for sound.
 #![allow(missing_docs)]
 
-use jam_media::SongInfo;
+use std::fs::File;
+use std::io::{Seek, SeekFrom, Write};
+
+use jam_media::{Details, Limits, SECTORS_PER_SEC, SongInfo};
 
 use crate::common::Songs;
 
@@ -243,4 +246,33 @@ fn sizes_that_a_wav_does_not_know() {
             assert_eq!(refused.code(), "truncated", "{size}");
         }
     }
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it would write 4.8 GB")]
+fn a_wav_above_4_gib_has_its_whole_length_and_its_end_can_be_cut_out() {
+    const SECS: u32 = 300_000;
+    const BYTES_PER_SEC: u64 = 16_000;
+    let data_bytes = u64::from(SECS) * BYTES_PER_SEC;
+    let sizes = [data_bytes + 72, data_bytes, data_bytes / 2].map(u64::to_le_bytes).concat();
+    let mut head = b"RF64\xff\xff\xff\xffWAVE".to_vec();
+    head.extend(chunk(b"ds64", &[sizes, vec![0; 4]].concat()));
+    // Mono, 8 kHz, 16 bits.
+    head.extend(chunk(b"fmt ", b"\x01\0\x01\0\x40\x1f\0\0\x80\x3e\0\0\x02\0\x10\0"));
+    head.extend(b"data\xff\xff\xff\xff");
+    let last_second: Vec<u8> = (1..=8000_i16).flat_map(i16::to_le_bytes).collect();
+    let songs = Songs::new();
+    let path = songs.put("image.wav", &head);
+    let mut file = File::options().write(true).open(&path).expect("a file");
+    let last_second_at = head.len() as u64 + data_bytes - BYTES_PER_SEC;
+    file.seek(SeekFrom::Start(last_second_at)).expect("a sparse file");
+    file.write_all(&last_second).expect("written");
+
+    let image = || jam_media::file(&path).expect("a file");
+    let header = jam_media::read_header(image(), Limits { secs_max: u64::MAX }).expect("a WAV");
+    assert_eq!(header.length_ms, SECS * 1000);
+    let mut track = Vec::new();
+    let start = (SECS - 1) * SECTORS_PER_SEC;
+    jam_media::write_excerpt(image(), start, 0, &Details::default(), &mut track).expect("a track");
+    assert!(track.ends_with(&last_second));
 }
