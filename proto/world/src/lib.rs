@@ -13,6 +13,9 @@ mod net;
 pub mod system;
 mod work;
 
+#[doc(hidden)]
+pub mod fuzzing;
+
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;

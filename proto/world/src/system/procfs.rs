@@ -36,6 +36,20 @@ fn select_mounts(table: &[u8], folder: &Path) -> Vec<u8> {
     selected
 }
 
+/// Checks what must hold for any table of mounts. The property test and the fuzz target share this.
+pub(crate) fn check_mount_parser(table: &[u8]) {
+    let folder = Path::new("/a/b c");
+    let selected = select_mounts(table, folder);
+    assert_eq!(select_mounts(&selected, folder), selected);
+    for row in selected.split(|byte| *byte == b'\n') {
+        assert!(table.split(|byte| *byte == b'\n').any(|line| line.starts_with(row)));
+    }
+    let with_unrelated = [table, b"\n1 2 0:1 / /z rw\n".as_slice()].concat();
+    assert_eq!(select_mounts(&with_unrelated, folder), selected);
+    let with_nested = [table, b"\n1 2 0:1 / /a/b\\040c/d rw\n".as_slice()].concat();
+    assert_ne!(select_mounts(&with_nested, folder), selected);
+}
+
 /// The files below a folder that a process has open for writing, relative to it. The folder's path must have no links.
 /// Only root sees the processes of other users.
 pub fn files_open_for_writing(folder: &Path) -> BTreeSet<PathBuf> {
@@ -65,7 +79,21 @@ fn is_writable(fdinfo: &Path) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
     use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn any_table_of_mounts_gives_a_stable_selection(
+            table in r"(((/|/a|/a/b\\040c|/z|[!-~]{0,4}) ){0,7}\n?){0,6}"
+        ) {
+            check_mount_parser(table.as_bytes());
+        }
+    }
 
     #[test]
     fn only_mounts_that_change_a_folder_are_selected() {

@@ -1,0 +1,7 @@
+//! What the fuzz targets call.
+
+/// Panics if the parser of `/proc/self/mountinfo` mishandles `table`.
+#[cfg(target_os = "linux")]
+pub fn check_mount_parser(table: &[u8]) {
+    crate::system::check_mount_parser(table);
+}
