@@ -24,8 +24,6 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// After a refusal, which lasts until somebody acts.
 const REFUSED_PAUSE: Duration = Duration::from_secs(3);
-/// The default of `jam join`.
-const CACHE_MB: u64 = 1024;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stop {
@@ -179,7 +177,7 @@ async fn play(party: &Party<'_>, leave_at: Option<Instant>) -> Result<(), Failur
             host: args.host.clone(),
             trim_ms: None,
             trace: None,
-            cache_mb: CACHE_MB,
+            cache_mb: args.cache_mb,
         };
         let identity = Identity::of_host(waits_for_output);
         join_as(user, None, &args, identity, for_join(), user.output()).await
