@@ -23,6 +23,12 @@ impl Scope {
         Self { fixed, has_ipv4, has_ipv6: ip.is_ipv6() || local_ipv6 }
     }
 
+    /// Its part that a machine without IPv4 can reach.
+    #[must_use]
+    pub fn without_ipv4(self) -> Self {
+        Self { has_ipv4: false, ..self }
+    }
+
     /// The address to give to other devices. `None`: the port is on no network.
     pub fn address(self) -> Option<IpAddr> {
         self.fixed.or_else(|| self.network().best())

@@ -58,6 +58,8 @@ pub struct Managed {
     pub chooses_peer_port: bool,
     /// The value of `--local-ipv6`.
     pub local_ipv6: bool,
+    /// The founder gave out an IPv6 address, so it may have no IPv4 by which to reach this node.
+    founder_uses_ipv6: bool,
     /// The values of `--advertise` and `--peer-advertise`. Without them the node follows its network address.
     pub advertise: Option<String>,
     pub peer_advertise: Option<String>,
@@ -165,6 +167,9 @@ impl ManagedFlags {
         let is_decided =
             args.tls.insecure_listen || args.tls.cert.is_some() || listen.ip().is_loopback();
         let name = self.machine_name.or_else(|| machine_name(&host_name(disk)?).ok());
+        let founder = saved.as_ref().and_then(|it| it.peers.get(&FOUNDER).cloned());
+        let founder = founder.or_else(|| Some(token.as_ref()?.founder.to_string()));
+        let founder_uses_ipv6 = !is_founder && founder.is_some_and(|it| it.starts_with('['));
         let managed = Managed {
             token,
             is_edge: self.edge,
@@ -173,6 +178,7 @@ impl ManagedFlags {
             assumes_plaintext: !is_founder && !is_decided,
             chooses_peer_port: args.peer_listen.is_none(),
             local_ipv6,
+            founder_uses_ipv6,
             advertise: args.advertise.clone(),
             peer_advertise: args.peer_advertise.clone(),
         };
@@ -239,7 +245,7 @@ impl Managed {
         if self.advertise.is_some() || self.peer_advertise.is_some() {
             return None;
         }
-        self.reachable(listen).filter(|it| !it.ip().is_loopback())
+        self.reachable_by_nodes(listen).filter(|it| !it.ip().is_loopback())
     }
 
     /// What to advertise to other nodes now.
@@ -250,7 +256,13 @@ impl Managed {
             Some(format!("{}:{}", clients.rsplit_once(':')?.0, listen.port()))
         };
         let given = self.peer_advertise.clone().or_else(beside_clients);
-        given.or_else(|| Some(self.reachable(listen)?.to_string()))
+        given.or_else(|| Some(self.reachable_by_nodes(listen)?.to_string()))
+    }
+
+    fn reachable_by_nodes(&self, listen: SocketAddr) -> Option<SocketAddr> {
+        let scope = Scope::new(listen.ip(), self.local_ipv6).without_ipv4();
+        let ipv6 = self.founder_uses_ipv6.then(|| scope.address()).flatten();
+        ipv6.map(|ip| SocketAddr::new(ip, listen.port())).or_else(|| self.reachable(listen))
     }
 
     fn reachable(&self, listen: SocketAddr) -> Option<SocketAddr> {

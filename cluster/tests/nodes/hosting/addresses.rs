@@ -95,6 +95,12 @@ async fn an_ipv6_only_lan_is_served_and_other_networks_are_not() {
     assert_eq!(invite["address"], "[fd00::1]:7800");
     let _joiner = host(&lan, 3, &format!("--join {}", invite["token"]));
     assert_eq!(line(&lan, 3, "http://[fd00::3]:7700/j/").await["room"], first["room"]);
+
+    // The host cannot reach this machine's IPv4 address.
+    lan.done(2, "ip address add 192.168.9.2/24 dev eth0");
+    let invite = last_line(&lan.done(1, "jam cluster invite --json"), |_| true).expect("a token");
+    let _dual_stack = host(&lan, 2, &format!("--join {}", invite["token"]));
+    assert_eq!(line(&lan, 2, "http://192.168.9.2:7700/j/").await["room"], first["room"]);
 }
 
 #[tokio::test]
