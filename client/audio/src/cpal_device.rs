@@ -90,7 +90,14 @@ impl CpalDevice {
     ) -> Result<(Self, RingWriter), AudioError> {
         // The sound passes through threads of a server's client library, which must not wait for the processor either.
         priority::run_raised(|| {
-            alsa::capture_messages(|| Self::open_in(machine, wanted, host, gain))
+            let open = |host| Self::open_in(machine.clone(), wanted, host, gain);
+            alsa::capture_messages(|| match open(host) {
+                // ALSA's default leads to a running sound server only where a package has set that up.
+                Err(error) if wanted.is_none() && host.is_none() => {
+                    open(Some("pulseaudio")).map_err(|_| error)
+                }
+                opened => opened,
+            })
         })
     }
 
