@@ -15,6 +15,7 @@ pub struct Gain(pub i32);
 
 impl Gain {
     /// Stands for a song of an album that is not measured yet. It suits -12 LUFS, between loud and dynamic masters.
+    #[doc(hidden)]
     pub const ESTIMATE: Self = Self(-600);
     /// Tags may be wrong, so they move an estimate only this far. The highest leaves space for the peaks of a loud, lossy file.
     pub(crate) const ESTIMATE_MAX: Self = Self(-300);
