@@ -40,7 +40,7 @@ pub struct Client {
 }
 
 enum Sent {
-    Reply(wire::SubmitReply),
+    Reply(Box<wire::SubmitReply>),
     Refused,
     Unknown,
 }
@@ -203,7 +203,7 @@ impl Client {
         };
         let answer = self.answer(sent, |reply| Answer::Reply(Hex(reply.encode_to_vec())));
         let ended = match (reply, &answer) {
-            (Some(reply), _) => Sent::Reply(reply),
+            (Some(reply), _) => Sent::Reply(Box::new(reply)),
             (None, Answer::Refused { .. }) => Sent::Refused,
             (None, _) => Sent::Unknown,
         };
