@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode, TrackId};
-use jam_proto::library::Viewer;
+use jam_proto::library::{Item, Viewer};
 use jam_proto::playlists::User;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::{Row, SearchRequest};
@@ -34,8 +34,10 @@ pub(super) fn extras(
 ) -> Vec<Row> {
     let wants = |kind: &str| types(request).contains(&kind);
     let mut extras = Vec::new();
+    let person = Author::new(viewer.person(), &request.user);
     if wants("song") {
-        let is_extra = |id: &TrackId| !state.library().items_of(*id).any(|item| viewer.sees(item));
+        let is_listed = |item: &Item| viewer.sees(item) || item.is_episode_of(&person);
+        let is_extra = |id: &TrackId| !state.library().items_of(*id).any(|item| is_listed(item));
         let tracks: BTreeSet<_> = known_to(state, viewer.person(), room).filter(is_extra).collect();
         extras.extend(tracks.into_iter().filter_map(|id| Some(rows::track(id, state.track(&id)?))));
     }
@@ -44,7 +46,7 @@ pub(super) fn extras(
         extras.extend(lists.iter().map(|list| rows::playlist(state, viewer, list)));
     }
     if wants("podcast") {
-        extras.extend(shows(state, &Author::new(viewer.person(), &request.user)));
+        extras.extend(shows(state, &person));
     }
     extras
 }
