@@ -1,5 +1,7 @@
 //! The commands that change or play a playlist.
 
+use std::path::Path;
+
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::BATCH_MAX;
 use jam_proto::wire::v1::{self as wire, ChangePlaylistRequest, Playlist, PlaylistEdit};
@@ -21,7 +23,8 @@ impl Service<'_> {
         words: &[String],
     ) -> Result<(), Failure> {
         let is_bare = |word: &String| !word.contains(' ') && id_in(word).is_none();
-        if is_bare(&name) && !words.is_empty() && words.iter().all(is_bare) {
+        let is_searched = |word: &String| is_bare(word) && !Path::new(word).exists();
+        if is_bare(&name) && !words.is_empty() && words.iter().all(is_searched) {
             self.output.remark(&text::clean(&format!(
                 "the name is '{name}', and the rest is searched for; put a longer name in quotes: \"{name} {}\"",
                 words.join(" ")
