@@ -71,10 +71,14 @@ fn best_encoding(Reader { state, viewer, .. }: &Reader, id: ItemId) -> ItemId {
     all.find(|it| viewer.sees(it) && state.is_best_encoding(viewer, it)).map_or(id, |it| it.id)
 }
 
-/// Jam's own exports name an upload by its address on a node.
+/// Jam's own exports name an upload by its address on a node. It gets the id that a playlist shows for it.
 fn exported_track(reader: &Reader, location: &str) -> Option<String> {
     let id = format!("track-{}", location.split('?').next()?.rsplit_once("/audio/")?.1);
     let Selection::Track(track) = Selection::parse(&id)? else { return None };
+    let mut items = reader.state.library().items_of(track);
+    if let Some(item) = items.find(|item| reader.state.may_use(&reader.viewer, item)) {
+        return Some(item.id.to_string());
+    }
     let may_hear = reader.user.id().is_none_or(|person| reader.state.may_hear(person, &track));
     (may_hear && reader.state.track(&track).is_some()).then_some(id)
 }
