@@ -58,7 +58,7 @@ impl Service<'_> {
                 self.find(&Which { playlist: LIKES.to_owned() }).await?
             } else {
                 let name = args.name.clone().unwrap_or_else(|| name_for(&title, &args.file));
-                self.import_list(&mut import, name, ids).await?
+                self.import_list(&mut import, name, ids, lacking == 0).await?
             };
             let mut object = playlist_json(&list);
             (object["found"], object["not_found"]) = (found.into(), lacking.into());

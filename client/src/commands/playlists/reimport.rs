@@ -13,7 +13,7 @@ use self::record::{Record, Records};
 use super::service::{Service, row_of};
 use crate::cli::Page;
 use crate::error::Failure;
-use crate::print::text;
+use crate::print::{rows, text};
 
 /// The import of one file.
 pub(super) struct Import {
@@ -42,11 +42,13 @@ impl Service<'_> {
         Ok(Import { file, records, owned, request: self.request.clone(), lists: 0 })
     }
 
+    /// `is_complete`: every song of the list was found.
     pub(super) async fn import_list(
         &mut self,
         import: &mut Import,
         name: String,
         ids: Vec<String>,
+        is_complete: bool,
     ) -> Result<Playlist, Failure> {
         import.lists += 1;
         let mut record = Record { file: import.file.clone(), name, songs: ids };
@@ -54,8 +56,12 @@ impl Service<'_> {
             Some(earlier) => {
                 let state = format!("{} {}", row_of(&earlier.list).id, earlier.list.revision);
                 self.begin_step(&import.request, &state);
-                let plan = Plan::new(&earlier, &record);
+                let plan = Plan::new(&earlier, &record, is_complete);
                 let list = self.follow_plan(&earlier, &plan).await?;
+                let removed = earlier.entries.iter().filter(|it| plan.remove.contains(&it.entry));
+                for song in removed.filter_map(|entry| entry.song.as_ref()) {
+                    self.output.remark(&format!("removed: {}", rows::name(song)));
+                }
                 self.output.remark(&describe(&plan));
                 let is_other_file = earlier.record.is_some_and(|it| it.file != record.file);
                 if is_other_file && plan.imported != record.songs {

@@ -48,7 +48,8 @@ impl Candidate {
 }
 
 impl Plan {
-    pub fn new(earlier: &Candidate, new: &Record) -> Self {
+    /// Unless the list `is_complete`, nothing is removed: a song that was not found may be any of the playlist's.
+    pub fn new(earlier: &Candidate, new: &Record, is_complete: bool) -> Self {
         let present = earlier.songs();
         let record = earlier.record.as_ref();
         let is_unedited = record.is_some_and(|it| it.file == new.file && it.songs == present);
@@ -57,7 +58,7 @@ impl Plan {
         let beyond = |songs: &[String], known: &[String]| -> Vec<String> {
             surplus(songs, known).map(|at| songs[at].clone()).collect()
         };
-        if is_unedited && dropped.iter().all(|entry| is_available(entry)) {
+        if is_unedited && dropped.iter().all(|entry| is_complete && is_available(entry)) {
             return Self {
                 remove: dropped.iter().map(|entry| entry.entry).collect(),
                 add: beyond(&new.songs, &present),
@@ -141,10 +142,11 @@ mod tests {
         Candidate { list: Playlist { row, ..Playlist::default() }, entries: entries(songs), record }
     }
 
-    /// The playlist after an import of `listed`, and the new record.
+    /// The playlist after an import of `listed`, and the new record. `!` is a song that was not found.
     fn import(earlier: Option<Record>, present: &str, listed: &str) -> (String, Record) {
         let earlier = candidate("mix", earlier, present);
-        let plan = Plan::new(&earlier, &record("mix.m3u", listed));
+        let found = listed.replace('!', "");
+        let plan = Plan::new(&earlier, &record("mix.m3u", &found), found == listed);
         let kept = earlier.entries.iter().filter(|entry| !plan.remove.contains(&entry.entry));
         let mut songs = kept.map(song_of).collect::<String>() + plan.add.concat().as_str();
         if let Some(order) = plan.order(&entries(&songs)) {
@@ -161,6 +163,8 @@ mod tests {
         for (before, present, listed, expected) in [
             (Some("abca"), "abca", "abca", "abca"),
             (Some("abca"), "abca", "dcab", "dcab"),
+            (Some("abc"), "abc", "d!a", "abcd"),
+            (Some("abc"), "abc", "c!ba", "cba"),
             (Some("ab?"), "ab?", "bac", "ab?c"),
             (Some("abc"), "cxa", "abc", "cxa"),
             (Some("abc"), "cxa", "dbx", "cxad"),
