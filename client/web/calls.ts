@@ -116,7 +116,7 @@ export type Routes = { [Name in Method as `/web/api/${Name}`]: Services[Name] } 
   '/web/installation': Call<Empty, Installation>;
   '/web/invites': Call<
     { room: string; role: string; secret: string; uses: number; lifetime_secs: number },
-    { public_url: string | null; expires_unix: number }
+    { public_url: string | null; expires_unix: number; secret?: string }
   >;
   '/web/logout': Call<Empty>;
   '/web/members': Call<{ room: string }, { members: RoomState['members']; banned: Person[] }>;

@@ -179,7 +179,7 @@ step('a ban warns about the link, tells the guest, and leads to a new link', asy
   await ann.tap('#confirm');
   await sam.says('#door-about', 'You are banned');
   await sam.says('.gate a', 'Home');
-  await ann.says('dialog', 'This Guest link replaces it');
+  await ann.says('dialog', 'This Guest link replaces them');
   assert.notEqual(await ann.takeLink(), link);
   await ann.audit('people');
   await ann.tap('#banned button');

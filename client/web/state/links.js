@@ -34,6 +34,15 @@ export async function roomInvite(role, uses, hours) {
   return { secret, uses, expiresUnix: /** @type {number} */ (made.expires_unix) };
 }
 
+/** The guest link that `jam host` and the walls show too. If it exists already, it keeps its terms. @param {number} uses @param {number} hours */
+export async function sharedInvite(uses, hours) {
+  const asked = { room: visit.code, role: 'guest', secret: '', uses, lifetime_secs: hours * 3600 };
+  const made = await nodes.post('/web/invites', asked);
+  const secret = /** @type {string} */ (made.secret);
+  const known = (await preview(secret)).invite;
+  return { secret, uses: known?.uses_left ?? uses, expiresUnix: /** @type {number} */ (made.expires_unix) };
+}
+
 /** What this browser shares with the walls that it set up for the current room. */
 export const wallKey = () => recall(`wall.${visit.code}`);
 

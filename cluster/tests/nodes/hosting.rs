@@ -256,6 +256,25 @@ async fn the_public_url_is_remembered_until_it_is_cleared() {
 }
 
 #[tokio::test]
+async fn each_ban_leaves_one_new_link_that_the_host_shows_too() {
+    let ann = Home::new("ann");
+    let (_host, first) = ann.silent(&[]).await;
+    for name in ["kim", "sam"] {
+        Home::new(name).jam(&["join", text(&first["link"]), "--output=none", "--for=0.1"]);
+    }
+    let secret = |line: &Value| Some(line["link"].as_str()?.split_once('#')?.1.to_owned());
+    let mut earlier = secret(&first);
+    for name in ["kim", "sam"] {
+        let new = secret(&ann.jam(&["ban", name]));
+        assert!(new.is_some() && new != earlier, "{name}");
+        ann.line(|line| secret(line) == new).await;
+        let invites = Ran::of(ann.command().arg("invites")).stdout;
+        assert_eq!(invites.matches("guest").count(), 1, "{invites}");
+        earlier = new;
+    }
+}
+
+#[tokio::test]
 async fn a_former_guest_is_pointed_to_their_own_party() {
     let (ann, sam) = (Home::new("ann"), Home::new("sam"));
     let (mut visited, line) = ann.silent(&[]).await;

@@ -212,10 +212,16 @@ async fn a_ban_names_its_link_also_in_a_retry_and_the_wall_gets_a_new_one() {
     assert_eq!(links[1], links[0], "a retry gets the same answer");
     assert_eq!(links[2], Value::Null, "a second ban closes nothing");
 
+    let bearer = format!("Authorization: Bearer {}\r\n", site.operator);
+    let asked = json!({"room": site.room.as_str(), "role": "guest", "secret": "", "uses": 9, "lifetime_secs": 600});
+    let shared = post(&site, "/web/invites", &bearer, &asked).await.expect("a link");
     let second = wall(&screen, false).await;
+    assert_eq!(second, shared["secret"]);
     assert!(enter("Sammy", &first).await.is_err());
     enter("Kim", &second).await.expect("the new link works");
     assert_eq!(wall(&screen, false).await, second);
+    let guest = format!("Authorization: Bearer {screen}\r\n");
+    assert!(post(&site, "/web/invites", &guest, &asked).await.is_err(), "it may not invite");
 }
 
 #[tokio::test(start_paused = true)]

@@ -42,7 +42,7 @@ struct Qr {
     text: String,
 }
 
-/// Makes an invite to a room, with a secret that the page has drawn.
+/// Makes an invite to a room, with a secret that the page has drawn. An empty one asks for the room's shared guest link.
 pub async fn invite(
     State(web): State<Arc<Web>>,
     extensions: Extensions,
@@ -54,7 +54,11 @@ pub async fn invite(
     let reply = web.accounts.invite(call(&extensions, request)).await?.into_inner();
     let public_url = Some(reply.public_url).filter(|url| !url.is_empty());
     let expires_unix = reply.invite.map(|invite| invite.expires_unix);
-    Ok(respond(&json!({"public_url": public_url, "expires_unix": expires_unix})))
+    let mut answer = json!({"public_url": public_url, "expires_unix": expires_unix});
+    if !reply.secret.is_empty() {
+        answer["secret"] = hex::encode(reply.secret).into();
+    }
+    Ok(respond(&answer))
 }
 
 /// Somebody who has a login follows a link.

@@ -4,8 +4,8 @@
 //! random key, and each link's secret is a keyed hash of the minute in which it was made. The wall finds the open one. A guest
 //! who knows one link cannot compute the next, and the key gives no right to make one.
 //!
-//! A link that a ban has ended is replaced as soon as a wall asks. The new one has the same maker, uses and end, so the key
-//! still grants no more than that maker did.
+//! After a ban has ended its link, a wall shows the room's shared link, for as long as its own would have lasted and its maker may
+//! invite. If there is none yet, it is made with the same maker, uses and end.
 
 use std::sync::Arc;
 
@@ -22,8 +22,6 @@ use jam_proto::people::secrets::InviteSecret;
 use jam_proto::people::{Actor, Purpose, Role};
 use jam_proto::settings::Cap;
 use jam_proto::shard::Shard;
-use jam_proto::wire::log::v1::NewInvite;
-use jam_proto::wire::log::v1::people_change::Kind;
 use jam_proto::wire::v1::InviteRequest;
 use jam_proto::wire::v1::accounts_server::Accounts;
 use serde::Deserialize;
@@ -59,7 +57,7 @@ pub async fn link(
     if create {
         directory.catch_up().await?;
     }
-    let (purpose, now) = (Purpose::Room(room, Role::Guest), directory.now_unix() / 60);
+    let (purpose, now) = (Purpose::Room(room.clone(), Role::Guest), directory.now_unix() / 60);
     let (wanted, state) = (purpose.clone(), directory.group.read(Shard::clone));
     let uses = state.settings().cap(Cap::InviteUses) as u32;
     let search = web.rooms.encoder.prepare(move || {
@@ -79,15 +77,15 @@ pub async fn link(
         let latest = links(now - LIFETIME_MINUTES).rfind(|(id, _)| is_for_room(*id));
         [open, unused, latest]
     });
-    let [mut open, unused, latest] =
+    let [open, unused, latest] =
         search.await.map_err(|error| ApiError::Unavailable(error.to_string()))?;
-    if open.is_none()
-        && let (Some((ended, _)), Some((next, _))) = (&latest, &unused)
-        && replace_after_ban(&web, *ended, *next).await?
-    {
-        open.clone_from(&unused);
-    }
     let mut open = open.map(|(_, secret)| secret);
+    if open.is_none()
+        && let (Some((ended, _)), Some((_, next))) = (&latest, &unused)
+    {
+        let next = InviteSecret::from_wire(next).map_err(ApiError::from)?;
+        open = Box::pin(link_after_ban(&web, &room, *ended, next)).await?.map(|it| it.0.to_vec());
+    }
     if create && open.is_none() {
         let (_, secret) =
             unused.ok_or(ApiError::RateLimited { what: "new wall links", wait_ms: 60_000 })?;
@@ -99,25 +97,28 @@ pub async fn link(
     Ok(respond(&json!({"secret": open.map(hex::encode)})))
 }
 
-/// Makes the invite `next` if a ban has ended the other one, and its maker may still invite. Returns whether it did.
-async fn replace_after_ban(web: &Web, ended: InviteId, next: InviteId) -> Result<bool, ApiError> {
+/// The room's shared link, if a ban has ended the other one, and its maker may still invite. A new one gets the secret `next`.
+async fn link_after_ban(
+    web: &Web,
+    room: &RoomCode,
+    ended: InviteId,
+    next: InviteSecret,
+) -> Result<Option<InviteSecret>, ApiError> {
     let directory = &web.accounts.directory;
     let now_unix = directory.now_unix();
-    let replacement = directory.group.read(|state| {
+    let terms = directory.group.read(|state| {
         let people = state.people();
-        let invite = people.invite(ended)?;
-        let maker = Actor::Device(*people.get(invite.by?)?.devices.keys().next()?);
-        let new = NewInvite {
-            id: next.to_wire(),
-            purpose: Some(invite.purpose.to_wire()),
-            lifetime_secs: u32::try_from(people.invite_expires_unix(ended)? - now_unix).ok()?,
-            uses: people.invite_uses_at_ban(ended),
-        };
-        (new.uses > 0 && new.lifetime_secs > 0).then_some((maker, new))
+        let maker = Actor::Device(*people.get(people.invite(ended)?.by?)?.devices.keys().next()?);
+        let secs = u32::try_from(people.invite_expires_unix(ended)? - now_unix).ok()?;
+        let uses = people.invite_uses_at_ban(ended);
+        (uses > 0 && secs > 0).then_some((maker, secs, uses))
     });
-    let Some((maker, new)) = replacement else { return Ok(false) };
-    match directory.change(maker, Kind::Invite(new)).await {
-        Err(ApiError::Denied(_)) => Ok(false),
-        made => made.map(|()| true),
+    let Some((maker, secs, uses)) = terms else { return Ok(None) };
+    if directory.has_shared_link_lapsed(room).await {
+        return Ok(None);
+    }
+    match directory.shared_link(maker, room, next, secs, uses).await {
+        Err(ApiError::Denied(_)) => Ok(None),
+        link => link.map(Some),
     }
 }

@@ -13,6 +13,8 @@ use crate::time::{Flicks, SharedTime};
 
 /// An invite that has ended is remembered for so long, so that a repeated request does not make it again.
 const ENDED_KEPT_SECS: i64 = 3600;
+/// One that a ban has ended lets its wall show the new link for the rest of the wall's day.
+const BANNED_KEPT_SECS: i64 = 24 * 3600;
 
 /// What is also known of an invite that was made from [`FeatureLevel::GUESTS`] on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -161,7 +163,13 @@ impl Applying<'_> {
     /// Drops the invites that ended long ago, and checks the limits.
     fn make_room(&mut self, maker: Option<PersonId>) -> Result<(), Denial> {
         let kept_from = self.now - Flicks::from_secs(ENDED_KEPT_SECS);
+        let banned_kept_from = self.now - Flicks::from_secs(BANNED_KEPT_SECS);
         for id in self.state.invites.ended_before(kept_from) {
+            if self.state.terms(id).uses_at_ban > 0
+                && self.state.invite(id).is_some_and(|invite| invite.expires >= banned_kept_from)
+            {
+                continue;
+            }
             self.state.invites.remove(id);
             self.state.terms.remove(&id);
         }

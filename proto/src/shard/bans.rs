@@ -1,37 +1,56 @@
-//! A ban ends the invite that the person came by, because they could otherwise return under another name.
+//! A ban ends the invite that the person came by, because they could otherwise return under another name. From level 16 it
+//! also ends every guest link of the room, since they may have seen any of them.
 
 use super::{Shard, Times};
 use crate::author::Author;
 use crate::command::{Command, RoomCommand};
-use crate::ids::RoomCode;
+use crate::ids::{InviteId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::people::Purpose;
-use crate::rules::MemberChange;
+use crate::rules::{MemberChange, Role};
 use crate::wire::v1::ClosedLink;
 
 impl Shard {
     pub(super) fn end_invite_of_banned(&mut self, person: &Author, code: &RoomCode, times: Times) {
-        let Some(invite) = self.invite_ended_by_ban(person, code) else { return };
+        let mut ended = Vec::from_iter(self.invite_ended_by_ban(person, code));
         if self.level >= FeatureLevel::CONTROLS {
-            self.people.note_ban(invite, times.aged);
+            let for_guests = Purpose::Room(code.clone(), Role::Guest);
+            ended.extend(self.people.invites_to(code).into_iter().filter(|id| {
+                self.people.invite(*id).is_some_and(|invite| invite.purpose == for_guests)
+            }));
+            for invite in &ended {
+                self.people.note_ban(*invite, times.aged);
+            }
         }
-        self.people.end_invite(invite, times.aged);
+        for invite in ended {
+            self.people.end_invite(invite, times.aged);
+        }
     }
 
     /// The open invite that an applied command has ended, if it was a ban. A retry of the command gets the same answer.
+    /// Guest links come first, and count as one with the most uses and the latest end among them.
     #[doc(hidden)]
     pub fn link_closed_by(&self, sent: &RoomCommand) -> Option<ClosedLink> {
         let Command::Member { person, change: MemberChange::Ban } = &sent.command else {
             return None;
         };
-        let id = self.invite_ended_by_ban(person, &sent.room)?;
-        let invite = self.people.invite(id)?;
-        let Purpose::Room(_, role) = &invite.purpose else { return None };
+        let stamp = self.sessions.settled_at(sent)?;
         // An invite keeps the stamp of the log entry that ended it, and no two entries have the same.
-        (invite.expires == self.sessions.settled_at(sent)?).then(|| ClosedLink {
-            role: role.as_str().to_owned(),
-            uses: self.people.invite_uses_at_ban(id),
-            expires_unix: self.people.invite_expires_unix(id).unwrap_or(0),
+        let role_if_ended = |id: InviteId| {
+            let invite = self.people.invite(id).filter(|invite| invite.expires == stamp)?;
+            let Purpose::Room(_, role) = &invite.purpose else { return None };
+            Some(*role)
+        };
+        let mut ended = self.people.invites_to(&sent.room);
+        ended.retain(|id| role_if_ended(*id) == Some(Role::Guest));
+        if ended.is_empty() {
+            ended.push(self.invite_ended_by_ban(person, &sent.room)?);
+        }
+        let ends = ended.iter().filter_map(|id| self.people.invite_expires_unix(*id));
+        Some(ClosedLink {
+            role: role_if_ended(*ended.first()?)?.as_str().to_owned(),
+            uses: ended.iter().map(|id| self.people.invite_uses_at_ban(*id)).max()?,
+            expires_unix: ends.max().unwrap_or(0),
         })
     }
 }

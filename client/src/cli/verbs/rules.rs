@@ -56,7 +56,7 @@ pub enum RuleVerb {
         after_help = "Example:\n  jam kick sam\n\nName yourself to leave a room."
     )]
     Kick(MemberArgs),
-    /// Ban somebody from a room, and replace the link that they came by
+    /// Ban somebody from a room, and replace its guest links
     #[command(allow_missing_positional = true, after_help = "Example:\n  jam ban sam")]
     Ban(MemberArgs),
     /// Lift a ban

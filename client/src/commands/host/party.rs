@@ -93,18 +93,40 @@ impl<'a> Party<'a> {
         let purpose = Purpose::Room(self.room.clone(), Role::Guest);
         let mut secret = InviteSecret(self.folder.state().invite);
         let open = invites::open(&self.admin).await?;
-        let uses_left =
+        let mut uses_left =
             open.iter().find(|it| it.id == secret.id().to_wire()).map(|it| it.uses_left);
         if uses_left.is_none() {
-            secret = InviteSecret(rand::random());
+            (secret, uses_left) = Box::pin(self.new_link(&purpose)).await?;
             self.folder.update(|state| state.invite = secret.0)?;
-            account::invite(&self.admin, secret, &purpose, LINK_LIFETIME, LINK_USES).await?;
         }
         Ok(Link {
             address: self.address().await?,
             path: invite_link::write("", &purpose, secret),
             uses_left: uses_left.unwrap_or(LINK_USES),
         })
+    }
+
+    /// The room's shared link, which the sender of a ban and the walls show too, and its uses.
+    async fn new_link(&self, purpose: &Purpose) -> Result<(InviteSecret, Option<u32>), Failure> {
+        let request = wire::InviteRequest {
+            secret: Vec::new(),
+            purpose: Some(purpose.to_wire()),
+            lifetime_secs: LINK_LIFETIME.as_secs() as u32,
+            uses: LINK_USES,
+        };
+        let asked = calls::change(&self.admin, "the invite", async |mut it| {
+            it.invite(request.clone()).await
+        });
+        match asked.await {
+            Ok(reply) => Ok((invites::secret_in(&reply)?, reply.invite.map(|it| it.uses_left))),
+            // A node of an earlier release has no shared links.
+            Err(failure) if failure.code() == ErrorCode::Invalid => {
+                let secret = InviteSecret(rand::random());
+                account::invite(&self.admin, secret, purpose, LINK_LIFETIME, LINK_USES).await?;
+                Ok((secret, None))
+            }
+            Err(failure) => Err(failure),
+        }
     }
 
     /// Where commands on this machine reach the node.
@@ -207,7 +229,11 @@ impl<'a> Party<'a> {
         let secret = InviteSecret(self.folder.state().invite);
         if invites::open(&self.admin).await?.iter().any(|it| it.id == secret.id().to_wire()) {
             let purpose = Purpose::Room(self.room.clone(), Role::Guest);
-            account::invite(&self.admin, secret, &purpose, LINK_LIFETIME, LINK_USES).await?;
+            match account::invite(&self.admin, secret, &purpose, LINK_LIFETIME, LINK_USES).await {
+                // Somebody else has made it, after a ban.
+                Err(failure) if failure.code() == ErrorCode::InviteVoid => {}
+                repeated => repeated?,
+            }
         }
         Ok(())
     }

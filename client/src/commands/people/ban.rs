@@ -18,7 +18,6 @@ use crate::offline::ledger::now_unix;
 const USES_DEFAULT: u32 = 100;
 /// Leaves time to pass the new link on.
 const LIFETIME_SECS_MIN: i64 = 3600;
-const CLOSED: &str = "the link that they came by no longer works for anybody";
 
 /// `object` and `done` describe the ban. It stands whether or not a new link can be made.
 pub(in crate::commands) async fn report(
@@ -33,7 +32,7 @@ pub(in crate::commands) async fn report(
     if !reply.link_closed {
         output.show(|| object, || format!("{done}; no link has changed"));
     } else if let Err(failure) = replace_link(options, room, reply, object.clone(), done).await {
-        output.show(|| object, || format!("{done}; {CLOSED}"));
+        output.show(|| object, || format!("{done}; {}", what_has_ended(reply)));
         output.warn(&format!("can't make a new link ({failure}); run `jam invite` for one"));
     }
 }
@@ -52,7 +51,22 @@ async fn replace_link(
     let secs = closed.expires_unix.saturating_sub(now_unix());
     let secs = secs.clamp(LIFETIME_SECS_MIN, INVITE_SECS_MAX.into());
     let lifetime = Duration::from_secs(secs.unsigned_abs());
-    let heading = format!("{done}; {CLOSED}, and this {} link replaces it:\n", role.as_str());
+    let heading =
+        format!("{done}; {}. The new {} link is:\n", what_has_ended(reply), role.as_str());
     let purpose = Purpose::Room(room.clone(), role);
-    invites::make_with(options, &purpose, lifetime, uses, |_| object, &heading).await
+    let is_shared = has_ended_guest_links(reply);
+    invites::make_with(options, &purpose, lifetime, uses, is_shared, |_| object, &heading).await
+}
+
+/// An older cluster ends only the person's own link.
+fn has_ended_guest_links(reply: &SubmitReply) -> bool {
+    reply.closed_link.as_ref().is_some_and(|it| it.role == Role::Guest.as_str() && it.uses > 0)
+}
+
+fn what_has_ended(reply: &SubmitReply) -> &'static str {
+    if has_ended_guest_links(reply) {
+        "the link that they came by and all earlier guest links no longer work"
+    } else {
+        "the link that they came by no longer works for anybody"
+    }
 }

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::InviteSecret;
-use jam_proto::wire::v1::{Invite, InviteRequest, ListInvitesRequest, WithdrawRequest};
+use jam_proto::wire::v1::{
+    Invite, InviteReply, InviteRequest, ListInvitesRequest, WithdrawRequest,
+};
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use serde_json::{Value, json};
@@ -42,21 +44,23 @@ pub(super) async fn make(
     lifetime: Duration,
     uses: u32,
 ) -> Result<(), Failure> {
-    make_with(options, purpose, lifetime, uses, invite_json, "").await
+    make_with(options, purpose, lifetime, uses, false, invite_json, "").await
 }
 
 /// As [`make`]. `describe` gives the JSON object that gets the link, and `heading` goes before the text.
+/// With `is_shared`, it is the guest link that `jam host` and walls show too, which may have other terms.
 pub(super) async fn make_with(
     options: &Options,
     purpose: &Purpose,
     lifetime: Duration,
     uses: u32,
+    is_shared: bool,
     describe: impl FnOnce(&Invite) -> Value,
     heading: &str,
 ) -> Result<(), Failure> {
-    let secret = InviteSecret(rand::random());
+    let mut secret = InviteSecret(rand::random());
     let request = InviteRequest {
-        secret: secret.0.to_vec(),
+        secret: if is_shared { Vec::new() } else { secret.0.to_vec() },
         purpose: Some(purpose.to_wire()),
         lifetime_secs: lifetime.as_secs() as u32,
         uses,
@@ -64,6 +68,9 @@ pub(super) async fn make_with(
     let mut cluster = options.find_for_operator().await?;
     let asked = async |node: NodeClient, _| node.accounts().invite(request.clone()).await;
     let reply = cluster.edit("the invite", &mut false, asked).await?;
+    if is_shared {
+        secret = secret_in(&reply)?;
+    }
     let node = reply.public_url.is_empty().then(|| address_for_guests(&cluster)).transpose()?;
     let base = match &node {
         Some(node) if options.reach()?.tls => format!("https://{node}"),
@@ -88,12 +95,18 @@ pub(super) async fn make_with(
             "jam register NAME --invite 'LINK'"
         }
     };
+    let uses = if is_shared { invite.uses_left } else { uses };
     let (uses, until) = (text::count(uses as usize, "time"), minute(invite.expires_unix));
     options.output().remark(&format!("`{command}` works {uses}, until {until}"));
     if let Some(warning) = warning {
         options.output().quiet(false).remark(&format!("warning: {warning}"));
     }
     Ok(())
+}
+
+/// Of a shared link.
+pub(in crate::commands) fn secret_in(reply: &InviteReply) -> Result<InviteSecret, Failure> {
+    InviteSecret::from_wire(&reply.secret).map_err(|_| malformed("a link without a secret"))
 }
 
 /// What the answering node advertises, or another one if that is drained. The first of `--servers` may be down, or an admin port.

@@ -3,7 +3,7 @@
 import { keep } from '../../kept.js';
 import { events, hasAccount, nodes, rpc, userName } from '../../state/app.js';
 import { connectedRoom, submit } from '../../state/commands.js';
-import { publicLink, roomInvite, wallKey, wallLink, wallSecret } from '../../state/links.js';
+import { publicLink, roomInvite, sharedInvite, wallKey, wallLink, wallSecret } from '../../state/links.js';
 import { makeFair } from '../../state/rooms.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h, iconButton, lines } from '../../ui/dom.js';
@@ -29,8 +29,8 @@ async function startJam() {
 }
 
 /** @param {string} role @param {number} uses @param {number} hours */
-async function inviteBox(role, uses, hours) {
-  const invite = await roomInvite(role, uses, hours);
+async function inviteBox(role, uses, hours, isShared = false) {
+  const invite = await (isShared ? sharedInvite(uses, hours) : roomInvite(role, uses, hours));
   const about = `It lets ${counted(invite.uses, 'person', 'people')} in until ${dateTime(invite.expiresUnix)}.`;
   return linkBox(await publicLink(`/j/${visit.code}#${invite.secret}`), about);
 }
@@ -45,10 +45,14 @@ export async function banPerson({ id, name }) {
     return true;
   }
   const hours = Math.min(Math.max(1, Math.ceil((closed.expires_unix - Date.now() / 1000) / 3600)), LINK_HOURS_MAX);
-  const about = `The link that they came by no longer works for anybody. This ${ROLES[closed.role]} link replaces it.`;
+  // An older cluster ends only the person's own link, and does not tell its uses.
+  const isShared = closed.role === 'guest' && closed.uses > 0;
+  const about = isShared
+    ? 'The link that they came by and all earlier guest links no longer work. This Guest link replaces them.'
+    : `The link that they came by no longer works for anybody. This ${ROLES[closed.role]} link replaces it.`;
   dialog(`${name} is banned`, () => [
     h('p', '', about),
-    later(() => inviteBox(closed.role, closed.uses || 100, hours)),
+    later(() => inviteBox(closed.role, closed.uses || 100, hours, isShared)),
   ]);
   return true;
 }

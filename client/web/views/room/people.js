@@ -92,7 +92,7 @@ function memberRow({ person, role }, reload) {
     (other) => isOwner && other !== role && ['artist', `Make ${ROLES[other]}`, apply(other)],
   );
   const ban =
-    'This also ends the link that they came by, which may be the one that everybody shares. Members stay, and you get a new link.';
+    'This also ends the link that they came by, and every guest link of the room. Members stay, and you get a new link.';
   const open = (/** @type {MouseEvent} */ event) =>
     menu(event, name, [
       ...roles,

@@ -9,7 +9,7 @@ use jam_people::{Directory, Requester, names};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{InviteId, TrackId};
 use jam_proto::people::secrets::InviteSecret;
-use jam_proto::people::{Actor, Denial, Invite, Person, Purpose};
+use jam_proto::people::{Actor, Denial, Invite, Person, Purpose, Role};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::NewInvite;
 use jam_proto::wire::log::v1::people_change::Kind;
@@ -124,13 +124,25 @@ impl Accounts for AccountsService {
     async fn invite(&self, request: Request<wire::InviteRequest>) -> Reply<wire::InviteReply> {
         let (who, wire::InviteRequest { secret, purpose, lifetime_secs, uses }) =
             self.take(request)?;
-        let id = InviteSecret::from_wire(&secret).map_err(ApiError::from)?.id();
-        let invite = NewInvite { id: id.to_wire(), purpose, lifetime_secs, uses };
-        self.change(&who, Kind::Invite(invite)).await?;
+        let (id, secret) = match Purpose::from_wire(purpose.as_ref()) {
+            Ok(Purpose::Room(room, Role::Guest)) if secret.is_empty() => {
+                let drawn = InviteSecret(rand::random());
+                let asked =
+                    self.directory.shared_link(who.actor(), &room, drawn, lifetime_secs, uses);
+                let shared = Box::pin(asked).await?;
+                (shared.id(), shared.0.to_vec())
+            }
+            _ => {
+                let id = InviteSecret::from_wire(&secret).map_err(ApiError::from)?.id();
+                let invite = NewInvite { id: id.to_wire(), purpose, lifetime_secs, uses };
+                self.change(&who, Kind::Invite(invite)).await?;
+                (id, Vec::new())
+            }
+        };
         let state = self.directory.group.read(Shard::clone);
         let invite = state.people().invite(id).map(|invite| self.describe(&state, id, invite));
         let public_url = self.directory.settings.public_url.clone().unwrap_or_default();
-        Ok(Response::new(wire::InviteReply { invite, public_url }))
+        Ok(Response::new(wire::InviteReply { invite, public_url, secret }))
     }
 
     async fn list_invites(

@@ -110,6 +110,17 @@ fn the_ban_of_an_account_ends_its_link() {
 }
 
 #[test]
+fn a_ban_ends_the_guest_links_that_the_person_did_not_come_by() {
+    for (level, outcome) in [(GUESTS, Ok(())), (FeatureLevel::CONTROLS, Err(Denial::InviteVoid))] {
+        let mut cluster = at(level);
+        cluster.invite_many(BOB);
+        cluster.does(BOB, member(GUEST, MemberChange::Ban));
+        cluster.restart();
+        assert_eq!(cluster.enter(4), outcome);
+    }
+}
+
+#[test]
 fn a_visitors_link_does_not_open_a_room_that_turned_private() {
     let cases = [
         (BEFORE, Anonymous, Ok(())),
