@@ -2,9 +2,12 @@
 
 use std::future::pending;
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use jam_proto::author::Author;
+use jam_proto::event::{Event, EventKind};
+use jam_proto::room::Room;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
@@ -46,6 +49,8 @@ pub(super) struct Listening {
     /// `None`: programs get every event, at once.
     order_notices: Option<OrderNotices>,
     removals: Removals,
+    /// The last room whose events were all heard. The listener's may be ahead, and lack the songs that are removed.
+    heard_room: Option<Arc<Room>>,
 }
 
 impl Listening {
@@ -71,6 +76,7 @@ impl Listening {
             notices,
             order_notices,
             removals,
+            heard_room: None,
         }
     }
 
@@ -122,7 +128,23 @@ impl Listening {
             News::Leader { .. } => self.unheard = None,
             _ => {}
         }
-        let lines = self.notices.of(news, self.listener.room().as_deref());
+        let room = self.listener.room();
+        let earlier = match news {
+            News::Happened(Event { kind: EventKind::Removed { entry }, .. }) => {
+                self.heard_room.as_deref().filter(|room| room.entry(*entry).is_some())
+            }
+            _ => None,
+        };
+        let lines = self.notices.of(news, earlier.or(room.as_deref()));
+        let is_all_heard = match news {
+            News::Happened(event) => {
+                room.as_ref().is_some_and(|it| it.revision() <= event.revision)
+            }
+            _ => matches!(news, News::Snapshot { .. }),
+        };
+        if is_all_heard {
+            self.heard_room = room;
+        }
         let (News::Happened(event), Some(notices)) = (news, &mut self.order_notices) else {
             return lines;
         };
