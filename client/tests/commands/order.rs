@@ -182,11 +182,11 @@ async fn a_script_is_told_the_flag_that_searches() {
     let (_node, user, _) = playing(1).await;
     // The second title has the form of a room's code.
     for title in ["slow tide", "sweet breezes"] {
-        for (verb, code, now) in [("play", 2, " --now"), ("add", 1, "")] {
+        for (verb, code) in [("play", 2), ("add", 1)] {
             let ran = user.jam(&[verb, title]).await;
             assert_eq!(ran.code(), code);
             assert!(
-                ran.message().contains(&format!("--find '{title}'{now}`")),
+                ran.message().contains(&format!("`jam {verb} --find '{title}'`")),
                 "{}",
                 ran.message()
             );

@@ -38,8 +38,8 @@ pub(super) fn texts(words: &[PathBuf]) -> Vec<String> {
 pub fn search_advice(words: &[PathBuf], is_now: bool) -> String {
     let words = text::clean(&texts(words).join(" "));
     let quoted = shlex::try_quote(&words).unwrap_or_default();
-    let now = if is_now { " --now" } else { "" };
-    format!("`jam add --find {quoted}{now}` searches the library")
+    let verb = if is_now { "play" } else { "add" };
+    format!("`jam {verb} --find {quoted}` searches the library")
 }
 
 /// A mistyped path must not play whichever song resembles it. `AC/DC` and `R.E.M.` are not paths.
