@@ -60,6 +60,8 @@ pub struct Order {
     pub(crate) station: Option<Station>,
     /// Marks the copy that undoes a list.
     pub(crate) is_replaced: bool,
+    /// Only in the copy that undoes a clear or a list, from feature level 16: the room's revision before that edit.
+    pub(crate) kept_at: u64,
     /// Whether it follows the rules of feature level 16. They begin with its next change, so that its queue stays in step.
     pub(crate) has_controls: bool,
 }

@@ -168,8 +168,16 @@ impl OrderEditor<'_> {
         let [room, action, row, before] =
             [self.target.room.as_str(), action, row, before].map(str::to_owned);
         let user = self.options.user()?;
-        let asked =
-            EditOrderRequest { room, action, row, before, request, user, report_progress: true };
+        let asked = EditOrderRequest {
+            room,
+            action,
+            row,
+            before,
+            request,
+            user,
+            report_progress: true,
+            undoes: 0,
+        };
         let mut bar = PreparationBar::new(self.options);
         loop {
             let sending =

@@ -127,6 +127,7 @@ function ofEntries(entries, offset, total, firstMs) {
       note: entry.note ?? '',
       after_ms: endMs - entry.length_ms,
       round: null,
+      sorted: false,
     };
   });
   const requests = Math.max(0, total);
@@ -157,8 +158,8 @@ export async function findRequest(matches, near = 0) {
 }
 
 /** Rejects with a failure. @param {string} action As in `EditOrderRequest`. */
-export async function editOrder(action, row = '', before = '') {
-  const asked = { room: connectedRoom().code, action, row, before };
+export async function editOrder(action, row = '', before = '', undoes = 0) {
+  const asked = { room: connectedRoom().code, action, row, before, ...(undoes > 0 && { undoes }) };
   const reply = await rpcWhenPrepared('Order/Edit', asked, action === 'play');
   invalidate();
   return reply;

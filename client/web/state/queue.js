@@ -4,7 +4,7 @@ import { counted } from '../ui/format.js';
 import { confirm, toast } from '../ui/overlays.js';
 import { nodes } from './app.js';
 import { resolve } from './catalog.js';
-import { command, connectedRoom } from './commands.js';
+import { command, connectedRoom, submit } from './commands.js';
 import { editOrder, showOrder } from './order.js';
 import { enqueue, inThisRoom } from './queueing.js';
 import { songCount } from './sections.js';
@@ -57,9 +57,11 @@ export async function move(row, before, follower) {
   if (to === row.at) return;
   const restoresLists = (await showOrder()).can_restore_lists;
   await edit('move', row.row, before.row);
+  const moveBack = () =>
+    row.sorted ? editOrder('move_back', row.row, follower?.row) : edit('move', row.row, follower?.row);
   const undo =
     before.section === row.section
-      ? row.section !== 'pick' && inThisRoom(() => edit('move', row.row, follower?.row))
+      ? row.section !== 'pick' && inThisRoom(moveBack)
       : row.section === 'list' && restoresLists && inThisRoom(() => editOrder('restore', row.row));
   toast(`${titleOf(row)} is number ${(to + 1).toLocaleString('en')} now`, undo);
 }
@@ -75,8 +77,11 @@ export const endList = () => editOrder('end_list').then(() => toast('Ended the l
 
 export const withdrawVote = () => editOrder('withdraw_vote');
 
-export async function undoClear() {
-  await editOrder('undo_clear').catch((failure) => {
+export const undoClear = () => undoClearAt(0);
+
+/** @param {number} revision Of the reply to the clear; 0 for the last clear. */
+async function undoClearAt(revision) {
+  await editOrder('undo_clear', '', '', revision).catch((failure) => {
     // The usual text for this code is about *Previous*.
     throw failure.code === 'no_history' ? { code: 'invalid', message: failure.message } : failure;
   });
@@ -87,8 +92,9 @@ export async function clear() {
   const [room, order] = [connectedRoom(), await showOrder()];
   const songs = counted(songCount(order), 'song');
   if (!order.isWhole && !(await confirm(`Clear ${songs}?`, 'This cannot be undone.', 'Clear'))) return;
-  if (room !== visit.room || !(await command({ kind: 'clear' }))) return;
+  const reply = room === visit.room && (await submit({ kind: 'clear' }));
+  if (!reply) return;
   // Autoplay's picks alone are not kept.
   const isKept = order.isWhole && !!(order.requests || order.list || order.radio);
-  toast(`Cleared ${songs}`, isKept && inThisRoom(undoClear));
+  toast(`Cleared ${songs}`, isKept && inThisRoom(() => undoClearAt(reply.revision)));
 }

@@ -89,9 +89,9 @@ export function aheadOfList() {
 }
 
 /** @param {Queued} reply @param {boolean} isNow */
-function announce({ title = 'the list', replaced }, isNow, limit = '') {
+function announce({ title = 'the list', replaced, revision }, isNow, limit = '') {
   const instead = replaced && replaced !== title ? ` instead of ${replaced}` : '';
-  const undo = inThisRoom(() => editOrder('undo_list').then(() => toast(`Took back ${title}`)));
+  const undo = inThisRoom(() => editOrder('undo_list', '', '', revision).then(() => toast(`Took back ${title}`)));
   if (!isNow) toast(`Playing ${title} after ${aheadOfList()}${instead && `,${instead}`}`, undo);
   else if (instead || limit) toast(`Playing ${title}${instead}${limit}`, undo);
 }

@@ -79,6 +79,13 @@ impl Order {
         Ok(())
     }
 
+    /// Has turns and upvotes place a request again.
+    pub(crate) fn unpin(&mut self, id: RowId) {
+        if let Some(row) = self.requests.iter_mut().find(|row| row.id == id) {
+            row.placement = Placement::InTurn;
+        }
+    }
+
     /// Whether the list's pass leaves out a song that was not removed, as it does one that was moved to the requests.
     pub(crate) fn is_taken_from_list(&self, id: RowId) -> bool {
         let is_taken =

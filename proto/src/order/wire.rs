@@ -50,6 +50,7 @@ impl Order {
             controls: self.has_controls,
             earlier: self.earlier.iter().map(Row::to_wire).collect(),
             replaced: self.is_replaced,
+            kept_at: self.kept_at,
         }
     }
 
@@ -79,6 +80,7 @@ impl Order {
             has_controls: wire.controls,
             earlier: rows(&wire.earlier)?.into(),
             is_replaced: wire.replaced,
+            kept_at: wire.kept_at,
         })
     }
 }

@@ -125,6 +125,7 @@ fn levels_of_order_changes() {
     };
     check(op, 12, [start(None)]);
     check(op, 13, [start(Some(any()))]);
+    check(op, 16, [Some(Kind::Move(log::MoveRow { unpin: true, ..any() }))]);
 }
 
 #[test]

@@ -95,6 +95,7 @@ impl LibraryDeed {
                 Kind::ChangeOrder(log::ChangeOrder {
                     room: code(room),
                     excerpt,
+                    undoes: 0,
                     kind: Some(change(edit)),
                 })
             }
@@ -122,7 +123,8 @@ fn change(edit: &Edit) -> Change {
         Edit::Play(at) => Change::Play(row(at)),
         Edit::Remove(at) => Change::Remove(row(at)),
         Edit::Move(at, before) => {
-            Change::Move(log::MoveRow { row: row(at), before: before.map(row).unwrap_or_default() })
+            let before = before.map(row).unwrap_or_default();
+            Change::Move(log::MoveRow { row: row(at), before, unpin: false })
         }
         Edit::Next(at) => Change::Next(row(at)),
         Edit::Upvote(at, true) => Change::Upvote(row(at)),

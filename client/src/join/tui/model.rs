@@ -306,6 +306,9 @@ impl Model {
         let is_gone = matches!(event.kind, EventKind::Removed { .. });
         let words = event_text(event, if is_gone { self.look.room.as_deref() } else { room });
         self.edits.hear(event);
+        if let Some(typed) = self.last_edit.typed.as_mut().filter(|it| it.may_cause(event)) {
+            typed.revision = typed.revision.max(event.revision.0);
+        }
         if event.kind == EventKind::OrderChanged {
             self.follow_unnamed_change(event);
         }

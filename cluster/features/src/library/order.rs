@@ -167,7 +167,10 @@ fn prepare(
     let whole = list.map(|list| queueing.members.whole(&view.state, view.room.code(), list));
     let excerpt = whole.as_ref().map(|whole| view.order.excerpt(whole, &focus));
     let plays = matches!(kind, Kind::Play(_));
-    let change = ChangeOrder { room: asked.room.clone(), excerpt, kind: Some(kind) };
+    let is_undo = matches!(kind, Kind::UndoClear(_) | Kind::UndoList(_));
+    let is_checked = is_undo && view.state.level() >= FeatureLevel::CONTROLS;
+    let undoes = if is_checked { asked.undoes } else { 0 };
+    let change = ChangeOrder { room: asked.room.clone(), excerpt, undoes, kind: Some(kind) };
     // The trial comes first, so that somebody who may not play the song causes no copy.
     let op = operation(Some(caller), library_change::Kind::ChangeOrder(change.clone()));
     queueing.changes.try_out(view.state.clone(), op)?;
@@ -201,8 +204,9 @@ fn action(
     Ok(match (asked.action.as_str(), row.map(|row| row.to_string())) {
         ("play", Some(row)) => Kind::Play(row),
         ("remove", Some(row)) => Kind::Remove(row),
-        ("move", Some(row)) => {
-            Kind::Move(MoveRow { row, before: before.map(|it| it.to_string()).unwrap_or_default() })
+        (action @ ("move" | "move_back"), Some(row)) => {
+            let before = before.map(|it| it.to_string()).unwrap_or_default();
+            Kind::Move(MoveRow { row, before, unpin: action == "move_back" })
         }
         ("next", Some(row)) => Kind::Next(row),
         ("upvote", Some(row)) => Kind::Upvote(row),
@@ -216,7 +220,7 @@ fn action(
         ("undo_list", None) => Kind::UndoList(true),
         ("withdraw_vote", None) => Kind::WithdrawVote(true),
         _ => {
-            let message = "the action must be play, remove, move, next, upvote, withdraw_upvote, remove_group or restore with a row, \
+            let message = "the action must be play, remove, move, move_back, next, upvote, withdraw_upvote, remove_group or restore with a row, \
                            or shuffle_on, shuffle_off, end_list, undo_clear, undo_list or withdraw_vote without one";
             return Err(ApiError::Invalid(message.to_owned()));
         }

@@ -52,6 +52,8 @@ impl Feature for RoomOrders {
     fn level(change: Self::Change<'_>) -> FeatureLevel {
         use log::change_order::Kind;
         match &change.kind {
+            _ if change.undoes != 0 => FeatureLevel::CONTROLS,
+            Some(Kind::Move(moved)) if moved.unpin => FeatureLevel::CONTROLS,
             Some(Kind::StartList(start)) => {
                 let is_arranged =
                     start.plan.as_ref().is_some_and(|plan| plan.arrangement.is_some());

@@ -102,6 +102,7 @@ impl Jam {
             Control::Move(at, before) => Change::Move(log::MoveRow {
                 row: id(at),
                 before: before.map(id).unwrap_or_default(),
+                unpin: false,
             }),
             Control::Upvote(at, true) => Change::Upvote(id(at)),
             Control::Upvote(at, false) => Change::WithdrawUpvote(id(at)),

@@ -44,6 +44,16 @@ impl Jam {
     fn undo_list(&mut self, by: Person) -> Answer {
         self.change(by, Change::UndoList(true), None)
     }
+
+    fn room_revision(&self) -> u64 {
+        self.shard.room(&code()).expect("the room").revision().0
+    }
+
+    fn undo_edit(&mut self, kind: Change, undoes: u64) -> Answer {
+        let room = code().to_string();
+        let change = log::ChangeOrder { room, excerpt: None, undoes, kind: Some(kind) };
+        self.ask(ANN, Kind::ChangeOrder(change))
+    }
 }
 
 #[test]
@@ -145,6 +155,44 @@ fn undoing_the_first_list_leaves_silence_and_a_clear_makes_a_list_final() {
     jam.start_album(ANN, 0, 0, 0);
     jam.does(ANN, Control::Clear);
     assert_eq!(jam.undo_list(ANN), Err(ErrorCode::Invalid));
+}
+
+#[test]
+fn an_undo_is_refused_after_a_later_list_or_clear_of_the_same_person() {
+    let mut jam = playing(FeatureLevel::CONTROLS);
+    jam.start_album(ANN, 1, 0, 0);
+    let first = jam.room_revision();
+    jam.start_album(ANN, 2, 0, 0);
+    let second = jam.room_revision();
+    jam.restart();
+    assert_eq!(jam.undo_edit(Change::UndoList(true), first), Err(ErrorCode::Invalid));
+    assert_eq!(jam.undo_edit(Change::UndoList(true), second), Ok(()));
+    jam.catch_up();
+
+    jam.does(ANN, Control::Clear);
+    let first = jam.room_revision();
+    jam.does(CAT, Control::Request(vec![9], false));
+    jam.does(ANN, Control::Clear);
+    let second = jam.room_revision();
+    assert_eq!(jam.undo_edit(Change::UndoClear(true), first), Err(ErrorCode::Invalid));
+    assert_eq!(jam.undo_edit(Change::UndoClear(true), second), Ok(()));
+}
+
+#[test]
+fn a_request_that_was_moved_back_follows_upvotes_again() {
+    let mut jam = playing(FeatureLevel::CONTROLS);
+    jam.does(CAT, Control::Request(vec![8], false));
+    jam.does(CAT, Control::Request(vec![9], false));
+    let before = jam.rows();
+    jam.does(ANN, Control::Move(1, Some(0)));
+
+    let row = before[1].id.to_string();
+    let back = log::MoveRow { row, before: String::new(), unpin: true };
+    assert_eq!(jam.change(ANN, Change::Move(back), None), Ok(()));
+
+    assert_eq!(jam.rows(), before);
+    jam.does(BOB, Control::Upvote(1, true));
+    assert_eq!(jam.rows()[0].id, before[1].id);
 }
 
 #[test]

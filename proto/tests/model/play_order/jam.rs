@@ -148,6 +148,7 @@ impl Jam {
             Kind::ChangeOrder(log::ChangeOrder {
                 room: code().to_string(),
                 excerpt,
+                undoes: 0,
                 kind: Some(kind),
             }),
         )

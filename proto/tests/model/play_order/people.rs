@@ -165,7 +165,8 @@ fn a_renamed_person_keeps_their_requests_and_their_one_upvote() {
     };
     let edit = |jam: &mut Jam, kind| {
         let caller = Some(log::Caller { device: id(), ..Default::default() });
-        let change = log::ChangeOrder { room: code().to_string(), excerpt: None, kind: Some(kind) };
+        let change =
+            log::ChangeOrder { room: code().to_string(), kind: Some(kind), ..Default::default() };
         jam.apply(Op::Library(Box::new(log::LibraryChange {
             caller,
             kind: Some(Kind::ChangeOrder(change)),

@@ -57,7 +57,8 @@ impl Model {
                 self.changes.answered = revision;
                 self.changes.undo.extend(change.undo.into_iter().map(|undo| match undo {
                     Call::Play(_) => Change::new(undo, "the song before"),
-                    Call::UndoList | Call::Shuffle(_) => Change::new(undo, ""),
+                    Call::UndoList => Change { undoes: revision, ..Change::new(undo, "") },
+                    Call::Shuffle(_) => Change::new(undo, ""),
                     _ => Change::new(undo, change.subject.clone()),
                 }));
                 self.tell(Tone::Done, words);

@@ -39,6 +39,7 @@ impl Model {
             call: Call::Remove(entry.id.to_string()),
             subject: text::entry_song(entry),
             undo: Vec::from_iter(row_id(&window, entry.id).map(Call::Restore)),
+            undoes: 0,
         };
         self.change(Some(REMOVE), entries.iter().map(removal).collect());
     }
@@ -68,6 +69,7 @@ impl Model {
             call: Call::RemoveGroup(row.row.clone()),
             subject: text::clean(&row.group_title),
             undo: undo.unwrap_or_default(),
+            undoes: 0,
         };
         self.change((!row.own).then_some(REMOVE), vec![change]);
     }

@@ -11,7 +11,7 @@ use jam_proto::time::SharedTime;
 use crate::cli::{AnyVerb, OrderVerb, Verb};
 use crate::join::order::{LIST, OrderWindow};
 use crate::join::tui::order::changes::{Call, Change};
-use crate::join::tui::order::moves::ahead_of;
+use crate::join::tui::order::moves::back_ahead_of;
 use crate::join::tui::order::song_name;
 use crate::print::text;
 
@@ -21,6 +21,8 @@ pub(super) struct Typed {
     pub ended: Option<SharedTime>,
     /// It has started a list.
     pub has_list: bool,
+    /// The room's revision when it ended, as far as its events have arrived.
+    pub revision: u64,
     kind: Kind,
     room: Option<Arc<Room>>,
     window: Option<Arc<OrderWindow>>,
@@ -69,10 +71,12 @@ impl Typed {
                 | Verb::Clear(_)
                 | Verb::Repeat(_),
             )
+            | AnyVerb::PlayItems(_)
             | AnyVerb::Order(OrderVerb::Move(_)) => Kind::Control,
             _ => Kind::Other,
         };
-        Self { ended: None, has_list: false, kind, room, window, began }
+        let revision = room.as_ref().map_or(0, |room| room.revision().0);
+        Self { ended: None, has_list: false, revision, kind, room, window, began }
     }
 
     pub fn adds(&self) -> bool {
@@ -162,7 +166,7 @@ impl Typed {
         let (at, row) = window.rows.iter().find(|(_, row)| row.entry == entry.0)?;
         let next = window.rows.get(&(at + 1));
         let is_known = next.is_some() || at + 1 == window.len();
-        is_known.then(|| Reversal::Change(Change::new(ahead_of(row, next), song_name(row))))
+        is_known.then(|| Reversal::Change(Change::new(back_ahead_of(row, next), song_name(row))))
     }
 
     /// Plays the song that was current.

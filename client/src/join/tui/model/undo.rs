@@ -106,10 +106,6 @@ impl Model {
         }
         let reversal = match self.last_edit.typed.as_ref().filter(|it| it.may_cause(event)) {
             Some(typed) => typed.reversal(&event.kind, self.order.shown()),
-            None if event.kind == EventKind::Cleared && self.order.window.is_some() => {
-                self.forget_undo();
-                Some(Reversal::Change(Change::new(Call::UndoClear, "")))
-            }
             // It is not known where that edit began. Or it is none: another DJ has brought back a song of this user's.
             None => {
                 self.forget_undo();
@@ -160,7 +156,10 @@ impl Model {
             return Err(format!("can't undo that: {why}"));
         }
         let lines = std::mem::take(&mut self.library.undo);
-        let changes: Vec<Change> = self.changes.undo.iter().rev().cloned().collect();
+        let mut changes: Vec<Change> = self.changes.undo.iter().rev().cloned().collect();
+        if let Some(typed) = &self.last_edit.typed {
+            changes.iter_mut().for_each(|change| change.undoes = typed.revision);
+        }
         if self.edits.can_undo() || lines.is_empty() && changes.is_empty() {
             self.edits.undo(self.at())?;
         }

@@ -28,6 +28,11 @@ pub(in crate::join::tui) enum Call {
         row: String,
         before: String,
     },
+    /// Undoes the move of a request that turns and upvotes had placed.
+    MoveBack {
+        row: String,
+        before: String,
+    },
     Next(String),
     Upvote(String, bool),
     Shuffle(bool),
@@ -49,6 +54,8 @@ pub(in crate::join::tui) struct Change {
     pub subject: String,
     /// What takes it back, from the end on. Empty: nothing does.
     pub undo: Vec<Call>,
+    /// If it undoes a clear or a list, the room's revision after that. Else it is ignored.
+    pub undoes: u64,
 }
 
 /// What came of a change.
@@ -78,6 +85,7 @@ impl Call {
             | Self::RemoveGroup(row)
             | Self::Restore(row)
             | Self::Move { row, .. }
+            | Self::MoveBack { row, .. }
             | Self::Next(row)
             | Self::Upvote(row, _) => Some(row),
             _ => None,
@@ -87,7 +95,7 @@ impl Call {
 
 impl Change {
     pub fn new(call: Call, subject: impl Into<String>) -> Self {
-        Self { call, subject: subject.into(), undo: Vec::new() }
+        Self { call, subject: subject.into(), undo: Vec::new(), undoes: 0 }
     }
 
     pub fn undone_by(self, undo: Option<Call>) -> Self {
@@ -121,7 +129,7 @@ impl Change {
             Call::Play(_) | Call::PlayList(_) => ("switching to", "switched to"),
             Call::Remove(_) | Call::RemoveGroup(_) => ("removing", "removed"),
             Call::Restore(_) => ("restoring", "restored"),
-            Call::Move { .. } | Call::Next(_) => ("moving", "moved"),
+            Call::Move { .. } | Call::MoveBack { .. } | Call::Next(_) => ("moving", "moved"),
             Call::Upvote(_, true) => ("upvoting", "upvoted"),
             Call::Upvote(_, false) => ("withdrawing your upvote of", "withdrew your upvote of"),
             Call::Shuffle(true) => ("turning shuffle on", "shuffle is on"),
@@ -168,6 +176,10 @@ impl Sender {
                 before = next;
                 "move"
             }
+            Call::MoveBack { before: next, .. } => {
+                before = next;
+                "move_back"
+            }
             Call::Request { id, before: next } => {
                 let reply = self.queue(&doing, QueueRequest { id, ..Default::default() }).await?;
                 let Some(next) = next else {
@@ -192,6 +204,7 @@ impl Sender {
             before,
             request: request_id(),
             user,
+            undoes: change.undoes,
         };
         let reply = loop {
             cluster.extend(deadline);

@@ -50,7 +50,7 @@ impl OrderList {
                 _ => continue,
             };
             let undo = match stays(to) {
-                true => is_known.then(|| ahead_of(row, next)),
+                true => is_known.then(|| back_ahead_of(row, next)),
                 false => return_to_list(row, &window),
             };
             let call = match shift {
@@ -82,7 +82,7 @@ impl OrderList {
         };
         let stays = to > from || window.heading(to) == window.heading(from);
         let undo = match stays {
-            true => Some(ahead_of(row, window.rows.get(&(from + 1)))),
+            true => Some(back_ahead_of(row, window.rows.get(&(from + 1)))),
             false => return_to_list(row, &window),
         };
         self.landing = Some((id, to));
@@ -96,8 +96,16 @@ fn return_to_list(row: &OrderRow, window: &OrderWindow) -> Option<Call> {
     (row.section == LIST && window.head.can_restore_lists).then(|| Call::Restore(row.row.clone()))
 }
 
+/// Undoes the move of a row, which is as it was before that.
+pub(in crate::join::tui) fn back_ahead_of(row: &OrderRow, next: Option<&OrderRow>) -> Call {
+    match ahead_of(row, next) {
+        Call::Move { row: id, before } if row.sorted => Call::MoveBack { row: id, before },
+        call => call,
+    }
+}
+
 /// Moves a row ahead of another of its section, or else to the end of that.
-pub(in crate::join::tui) fn ahead_of(row: &OrderRow, next: Option<&OrderRow>) -> Call {
+fn ahead_of(row: &OrderRow, next: Option<&OrderRow>) -> Call {
     let before = next.filter(|next| next.section == row.section).map(|next| next.row.clone());
     Call::Move { row: row.row.clone(), before: before.unwrap_or_default() }
 }

@@ -126,17 +126,38 @@ fn an_album_and_a_song_that_left_its_list_are_restored() {
 
 #[test]
 fn a_list_that_a_command_has_started_is_taken_back() {
+    for line in [":play album-3\r", ":play --find Tides\r", ":play --all\r"] {
+        let mut scene = ordered();
+        scene.press(line);
+        scene.commit("bob", &add("No.1"));
+        let revision = scene.room.revision().0;
+        end_jobs(&mut scene, "playing from Tides");
+        scene.pass(1_000);
+        scene.commit("bob", &add("No.2"));
+        read_with(&mut scene, |page| {
+            at_level_16(page);
+            let list = page.list.as_mut().expect("the scene has a list");
+            list.title = "Tides".into();
+            list.by = "ann".into();
+        });
+        scene.press("u");
+        let undoes = scene.model.changes.pending.front().map(|change| change.undoes);
+        assert_eq!(undoes, Some(revision), "{line}");
+        assert_eq!(accept(&mut scene), [Call::UndoList], "{line}");
+    }
+}
+
+#[test]
+fn undoing_a_move_gives_a_request_its_turn_back() {
     let mut scene = ordered();
-    scene.press(":play album-3\r");
-    end_jobs(&mut scene, "playing from Tides");
-    read_with(&mut scene, |page| {
-        at_level_16(page);
-        let list = page.list.as_mut().expect("the scene has a list");
-        list.title = "Tides".into();
-        list.by = "ann".into();
-    });
+    let read = scene.model.order.shown().expect("the scene has an order");
+    let mut window = OrderWindow { head: read.head.clone(), rows: read.rows.clone() };
+    window.rows.get_mut(&1).expect("a request").sorted = true;
+    scene.model.see_order(Some(&Arc::new(window)));
+    scene.press("jJ");
+    accept(&mut scene);
     scene.press("u");
-    assert_eq!(accept(&mut scene), [Call::UndoList]);
+    assert_eq!(accept(&mut scene), [Call::MoveBack { row: "r1".into(), before: "r2".into() }]);
 }
 
 #[test]

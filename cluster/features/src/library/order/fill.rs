@@ -231,7 +231,7 @@ impl Filling {
 
     async fn propose(&self, excerpt: Option<Excerpt>, unplayable: u32) -> Result<(), ApiError> {
         let kind = Some(change_order::Kind::Fill(FillOrder { unplayable }));
-        let change = ChangeOrder { room: self.room.to_string(), excerpt, kind };
+        let change = ChangeOrder { room: self.room.to_string(), excerpt, undoes: 0, kind };
         let op = operation(None, library_change::Kind::ChangeOrder(change));
         self.queueing.changes.propose(op).await.map(drop)
     }

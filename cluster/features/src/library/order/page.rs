@@ -124,6 +124,9 @@ impl View {
             None => "request",
         };
         let group = self.order.groups.iter().find(|group| group.id == row.group);
+        // A plain queue does not keep the order in which its songs were requested.
+        let can_move_back = self.state.level() >= FeatureLevel::CONTROLS
+            && self.state.stored_order(self.room.code()).is_some();
         OrderRow {
             row: row.id.to_string(),
             section: section.to_owned(),
@@ -138,6 +141,7 @@ impl View {
             note: entry.and_then(|entry| self.room.note(entry.id)).unwrap_or_default().to_owned(),
             after_ms: None,
             round: None,
+            sorted: can_move_back && section == "request" && row.placement == Placement::InTurn,
         }
     }
 

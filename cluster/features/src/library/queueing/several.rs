@@ -163,6 +163,7 @@ fn as_list(whole: &List, first: Slot, queue: &QueueItem) -> ChangeOrder {
     ChangeOrder {
         room: queue.room.clone(),
         excerpt,
+        undoes: 0,
         kind: Some(change_order::Kind::StartList(start)),
     }
 }
@@ -174,5 +175,5 @@ fn as_requests(list: &List, songs: &[Slot], first: Slot, queue: &QueueItem) -> C
     let ListPlan { selection, title, .. } = list.plan.clone();
     let group = Some(RequestGroup { id: 0, selection, title, shuffle: list.seed != 0 });
     let kind = change_order::Kind::RequestSongs(RequestSongs { group, items, next: queue.next });
-    ChangeOrder { room: queue.room.clone(), excerpt: None, kind: Some(kind) }
+    ChangeOrder { room: queue.room.clone(), excerpt: None, undoes: 0, kind: Some(kind) }
 }

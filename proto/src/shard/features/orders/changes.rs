@@ -41,6 +41,7 @@ impl Shard {
             kind => {
                 check_user_name(act.by).map_err(Malformed::from)?;
                 self.expect_role(code, act.by, Role::Listener)?;
+                self.expect_no_later_edit(change.undoes, act)?;
                 self.edit_order(kind, excerpt, act).inspect(|_| self.mark_used(code, times))?
             }
         };
@@ -171,7 +172,10 @@ impl Shard {
             _ if self.has_plain_queue(act) => self.edit(act.code, &command, act.by, act.times),
             Command::Jump { .. } => self.play_row(id, order, act),
             Command::Remove { .. } => self.remove_row(id, order, act),
-            _ => self.move_row(id, before, order, act),
+            _ => {
+                let unpins = matches!(kind, Kind::Move(moved) if moved.unpin);
+                self.move_row(id, before, unpins, order, act)
+            }
         }
     }
 

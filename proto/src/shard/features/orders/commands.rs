@@ -51,7 +51,7 @@ impl Shard {
             }
             (&Command::Remove { entry }, _) => self.remove_row(row(entry)?, order, act)?,
             (&Command::Move { entry, before }, _) => {
-                self.move_row(row(entry)?, before.map(row).transpose()?, order, act)?
+                self.move_row(row(entry)?, before.map(row).transpose()?, false, order, act)?
             }
             (_, Some(EventKind::Jumped { entry })) => self.play_row(row(entry)?, order, act)?,
             (Command::Back { .. }, _) => self.go_back(order, act)?,
@@ -119,6 +119,7 @@ impl Shard {
         &mut self,
         row: RowId,
         before: Option<RowId>,
+        unpins: bool,
         mut order: Order,
         act: Act<'_>,
     ) -> Changed {
@@ -132,6 +133,9 @@ impl Shard {
         let moved = entry_of(row).filter(|_| before != Some(row));
         let kind = moved.map(|entry| EventKind::Moved { entry, before: before.and_then(entry_of) });
         order.move_row(row, before, act.by)?;
+        if unpins {
+            order.unpin(row);
+        }
         Ok(self.store_edit(order, kind, act))
     }
 
@@ -163,6 +167,9 @@ impl Shard {
         order.history.clear();
         order.earlier.clear();
         order.station = self.station(act.code).cloned();
+        if self.has_controls() {
+            order.kept_at = self.rooms[act.code].revision().0;
+        }
         // Autoplay refills a cleared queue. Clearing only its picks leaves the earlier clear to undo.
         if order.requests.is_empty() && order.list().is_none() && order.station.is_none() {
             return;

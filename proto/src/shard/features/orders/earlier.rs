@@ -53,6 +53,17 @@ impl Shard {
         }
     }
 
+    /// Refuses to undo the edit that led to a revision if a later clear or list has taken its place. 0 names no edit.
+    pub(super) fn expect_no_later_edit(&self, undoes: u64, act: Act<'_>) -> Result<(), Rejection> {
+        let kept = self.features.orders.cleared.get(act.code);
+        if undoes != 0 && kept.is_some_and(|kept| kept.kept_at >= undoes) {
+            let message =
+                "that edit is final, since a list was started or the queue was cleared after it";
+            return Err(Rejection::other(ErrorCode::Invalid, message));
+        }
+        Ok(())
+    }
+
     /// Undoes the start of the room's list, if the sender has started it. The caller has checked the rights.
     pub(super) fn undo_list(&mut self, act: Act<'_>) -> Result<Vec<Event>, Rejection> {
         let mut order = self.order_for(act)?;

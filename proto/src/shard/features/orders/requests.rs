@@ -110,8 +110,12 @@ impl Shard {
         list.cue(start.first);
         self.first_song(list.slot(start.first).ok_or(Malformed::Missing("the song"))?.item, act)?;
         let station = self.station(act.code).cloned();
-        let replaced =
-            self.has_controls().then(|| Order { station, ..order.before_start(start.now) });
+        let kept_at = self.rooms[act.code].revision().0;
+        let replaced = self.has_controls().then(|| Order {
+            station,
+            kept_at,
+            ..order.before_start(start.now)
+        });
         order.start(list);
         let first = RowId::List(start.first);
         if start.now {

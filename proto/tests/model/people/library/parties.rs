@@ -28,7 +28,12 @@ fn open(names: &[&str]) -> Kind {
 
 fn order(kind: log::change_order::Kind, items: Vec<u32>) -> Kind {
     let excerpt = Some(log::Excerpt { keys: items.clone(), items, ..Default::default() });
-    Kind::ChangeOrder(log::ChangeOrder { room: room().to_string(), excerpt, kind: Some(kind) })
+    Kind::ChangeOrder(log::ChangeOrder {
+        room: room().to_string(),
+        excerpt,
+        undoes: 0,
+        kind: Some(kind),
+    })
 }
 
 impl Catalog {
