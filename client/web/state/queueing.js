@@ -58,8 +58,9 @@ export async function submit(row, { among, ...placement } = {}, say = () => fals
   try {
     if (placement.when === 'now' || placement.when === 'list') {
       const isNow = placement.when === 'now' || !visit.current;
+      const resumes = !isNow && !visit.isPlaying;
       tell(say, 'Starting…');
-      if (!(among && (await playAmong(row, among)))) announce(await enqueue(row, placement), isNow);
+      if (!(among && (await playAmong(row, among)))) announce(await enqueue(row, placement), isNow, '', resumes);
       tell(say, '');
     } else if (row.type !== 'song') await requestAll(row, placement);
     else if (await isWanted(row, placement, say)) await requestSong(row, placement, say);
@@ -88,10 +89,14 @@ export function aheadOfList() {
   return visit.entries.slice(1).some(isRequest) ? 'the requests' : 'this song';
 }
 
-/** @param {Queued} reply @param {boolean} isNow */
-function announce({ title = 'the list', replaced, revision }, isNow, limit = '') {
+/** `hasResumed`: the list has ended a pause, which its undo restores. @param {Queued} reply @param {boolean} isNow */
+function announce({ title = 'the list', replaced, revision }, isNow, limit = '', hasResumed = false) {
   const instead = replaced && replaced !== title ? ` instead of ${replaced}` : '';
-  const undo = inThisRoom(() => editOrder('undo_list', '', '', revision).then(() => toast(`Took back ${title}`)));
+  const undo = inThisRoom(async () => {
+    await editOrder('undo_list', '', '', revision);
+    toast(`Took back ${title}`);
+    if (hasResumed && visit.isPlaying) await control('pause');
+  });
   if (!isNow) toast(`Playing ${title} after ${aheadOfList()}${instead && `,${instead}`}`, undo);
   else if (instead || limit) toast(`Playing ${title}${instead}${limit}`, undo);
 }
