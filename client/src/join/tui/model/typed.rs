@@ -8,7 +8,7 @@ use jam_proto::ids::EntryId;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 
-use crate::cli::{AnyVerb, OrderVerb, Verb};
+use crate::cli::{AnyVerb, OrderVerb, RadioVerb, Verb};
 use crate::join::order::{LIST, OrderWindow};
 use crate::join::tui::order::changes::{Call, Change};
 use crate::join::tui::order::moves::back_ahead_of;
@@ -72,6 +72,7 @@ impl Typed {
                 | Verb::Repeat(_),
             )
             | AnyVerb::PlayItems(_)
+            | AnyVerb::Radio(RadioVerb::Mix(_))
             | AnyVerb::Order(OrderVerb::Move(_)) => Kind::Control,
             _ => Kind::Other,
         };

@@ -126,7 +126,9 @@ fn an_album_and_a_song_that_left_its_list_are_restored() {
 
 #[test]
 fn a_list_that_a_command_has_started_is_taken_back() {
-    for line in [":play album-3\r", ":play --find Tides\r", ":play --all\r"] {
+    for line in
+        [":play album-3\r", ":play --find Tides\r", ":play --shuffle\r", ":mix daily --play\r"]
+    {
         let mut scene = ordered();
         scene.press(line);
         scene.commit("bob", &add("No.1"));
