@@ -73,7 +73,7 @@ pub fn tally(votes: usize, needed: u32) -> String {
 pub fn turn(turn: Turn) -> String {
     let lap = turn.lap().unwrap_or_default() + 1;
     match turn {
-        Turn::Pinned => "keeps its place".to_owned(),
+        Turn::Pinned => "placed by hand".to_owned(),
         Turn::InLap { had_turn: false, behind_own: 0 } => format!("round {lap}: no turn yet"),
         Turn::InLap { had_turn: true, behind_own: 0 } => format!("round {lap}: has had a turn"),
         Turn::InLap { behind_own, .. } => format!("round {lap}: after {behind_own} of their songs"),
