@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jam_proto::command::Command;
 use jam_proto::event::{Entry, Event, EventKind};
 use jam_proto::ids::EntryId;
+use jam_proto::order::RowId;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 
@@ -59,6 +60,7 @@ impl Typed {
         let kind = match verb {
             AnyVerb::Core(Verb::Add(_)) => Kind::AddFiles,
             AnyVerb::AddItems(_) | AnyVerb::Collection(_) => Kind::AddItems,
+            AnyVerb::Core(Verb::Play(args)) if names_songs(&args.words) => Kind::AddItems,
             AnyVerb::Core(Verb::Remove { .. }) => Kind::Remove,
             AnyVerb::Core(Verb::Seek { .. }) => Kind::Seek,
             AnyVerb::Core(Verb::Back(_)) => Kind::Back,
@@ -97,6 +99,12 @@ impl Typed {
     pub fn started(&self, window: &OrderWindow) -> bool {
         let is_new = self.window.as_ref().is_some_and(|before| !before.has_same_list(window));
         is_new && !self.has_list && self.kind != Kind::Other
+    }
+
+    /// Whether the order had been read up to the room's last change when the command began.
+    pub fn knew_order(&self) -> bool {
+        let both = self.window.as_ref().zip(self.room.as_ref());
+        both.is_some_and(|(window, room)| window.head.revision >= room.revision().0)
     }
 
     /// `None`: the event cannot be reversed. `order` is as of the event, if the screen shows one.
@@ -182,4 +190,9 @@ impl Typed {
         let to = order.and_then(|order| order.row_of(entry));
         from.is_some_and(|row| row.section == LIST) && to.is_none_or(|row| row.section == LIST)
     }
+}
+
+/// Whether the words of `play` name songs that it has to add, and not a row of the queue.
+fn names_songs(words: &[String]) -> bool {
+    words.last().is_some_and(|word| word.parse::<u64>().is_err() && RowId::parse(word).is_none())
 }

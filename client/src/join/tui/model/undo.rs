@@ -14,6 +14,7 @@ use crate::join::tui::messages::Tone;
 use crate::join::tui::order::changes::{Call, Change};
 
 const ELSEWHERE: &str = "the room was last changed in your name from outside this screen";
+const UNKNOWN_LIST: &str = "the list may have been started before that command";
 const NO_REVERSE: &str = "that command has no undo";
 const IN_PART: &str = "only a part of that command could be reversed";
 
@@ -137,8 +138,11 @@ impl Model {
         };
         typed.has_list = true;
         self.forget_undo();
+        let knew_order = typed.knew_order();
         self.last_edit.typed = Some(typed);
-        if window.head.can_restore_lists {
+        if !knew_order {
+            self.last_edit.obstacle = Some(UNKNOWN_LIST.to_owned());
+        } else if window.head.can_restore_lists {
             self.changes.undo.push(Change::new(Call::UndoList, ""));
         }
     }

@@ -95,6 +95,34 @@ fn all_songs_of_an_add_are_taken_back_and_none_from_another_terminal() {
 }
 
 #[test]
+fn a_song_that_was_played_by_its_id_leaves_the_queue_again() {
+    let mut scene = Scene::new(&["A", "B"]);
+    scene.press(":play song-2\r");
+    scene.commit("ann", &add("B"));
+    scene.commit("ann", &Command::Jump { entry: EntryId(3) });
+    end_jobs(&mut scene, "playing B");
+    scene.press("u");
+    scene.settle();
+    assert_eq!(scene.queue(), "AB");
+}
+
+#[test]
+fn a_list_that_the_screen_had_not_read_yet_is_not_taken_back() {
+    let mut scene = ordered();
+    scene.commit("ann", &add("No.1"));
+    scene.press(":play song-7\r");
+    end_jobs(&mut scene, "playing");
+    read_with(&mut scene, |page| {
+        at_level_16(page);
+        let list = page.list.as_mut().expect("the scene has a list");
+        list.title = "Tides".into();
+        list.by = "ann".into();
+    });
+    scene.press("u");
+    assert!(scene.toast().contains("started before that command"), "{}", scene.toast());
+}
+
+#[test]
 fn going_back_and_a_typed_skip_are_undone() {
     let mut scene = Scene::new(&["A", "B"]);
     scene.press(":skip\r");
