@@ -85,6 +85,7 @@ async function report(failure, say) {
 
 /** What the room's list has to wait for. */
 export function aheadOfList() {
+  if (visit.state?.repeat === 'one') return 'this song, which is on repeat';
   const isRequest = (/** @type {{entry: number}} */ { entry }) => !visit.state?.list?.entries.includes(entry);
   return visit.entries.slice(1).some(isRequest) ? 'the requests' : 'this song';
 }

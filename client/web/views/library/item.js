@@ -177,7 +177,10 @@ function showPlayback(element, isStarted, start) {
     if (!isStarted()) return { label: 'Play', glyph: 'play', press: start };
     // A second tap must not pause somebody's request.
     if (isListWaiting()) {
-      const press = () => toast(`It plays after ${aheadOfList()}. The menu has “Play now”.`);
+      const press = () => {
+        // The first tap's message says the same, and has the Undo.
+        if (!document.getElementById('undo')) toast(`It plays after ${aheadOfList()}. The menu has “Play now”.`);
+      };
       return { label: 'Queued', glyph: 'check', press };
     }
     const press = () => deck().toggle();
