@@ -58,7 +58,7 @@ afterEach(() => assert.deepEqual([...ann.problems.splice(0), ...sam.problems.spl
 test('the host turns a speaker on, and sets its volume and delay', async () => {
   await ann.tap('#step');
   await ann.lists('#bridges', [KITCHEN, 'Living room', 'Radio stream']);
-  await ann.says('#bridges li:nth-child(2)', 'Not in step');
+  await ann.says('#bridges li:nth-child(2)', 'Not in sync');
   await ann.tap('#bridges input', `Play on ${KITCHEN}`);
   await ann.says('#bridges .current', 'Sound is on · In sync');
   await ann.tap('#bridges input', `Volume of ${KITCHEN}`);
