@@ -145,19 +145,20 @@ impl ClusterService {
         reports.retain(|report| report.stall.is_none());
         // The log rejects a removal that relies on a replaced node.
         self.group.read(|shard| reports.retain(|report| !shard.is_superseded(report.id)));
-        // They need only what a vote needs if the rest can still be copied: from one of them, or from the folders that stay.
-        // Nor does waiting bring the rest from a node that is off. Its deferred copies are like its songs without a copy.
+        // They need what a vote needs, and the deferred copies that waiting would still bring from the leaving node's folders.
         let state = self.group.read(Shard::clone);
-        let keeps_folders = state.library().sources().all(|(_, it)| it.node != request.node);
-        if keeps_folders || !is_running || reports.iter().any(|report| report.songs_missing == 0) {
-            for report in reports.iter_mut().filter(|report| report.songs_missing > 0) {
-                let Some(voter) = voters.iter().find(|it| it.id == report.id) else { continue };
-                let essential = self.rebalancer().report_of(voter, committed).await;
-                report.songs_missing =
-                    essential.map_or(report.songs_missing, |it| it.songs_missing);
-                let is_spare = |id| state.is_deferred(&id) && !state.is_essential(id);
-                report.tracks_missing.retain(|id| !TrackId::from_wire(id).is_ok_and(is_spare));
+        let may_hand_over = is_running && reports.iter().all(|report| report.songs_missing > 0);
+        let is_optional = |id| state.is_deferred(&id) && !state.is_essential(id);
+        let is_awaited = |id| may_hand_over && is_optional(id) && is_from(&state, id, request.node);
+        for report in reports.iter_mut().filter(|report| report.songs_missing > 0) {
+            let Some(voter) = voters.iter().find(|it| it.id == report.id) else { continue };
+            let ids = report.tracks_missing.iter().filter_map(|id| TrackId::from_wire(id).ok());
+            let needed: Vec<_> = ids.filter(|id| !is_optional(*id) || is_awaited(*id)).collect();
+            let awaited = needed.iter().filter(|id| is_awaited(**id)).count() as u64;
+            if let Some(essential) = self.rebalancer().report_of(voter, committed).await {
+                report.songs_missing = essential.songs_missing + awaited;
             }
+            report.tracks_missing = needed.iter().map(|id| id.to_wire()).collect();
         }
         judge_staying(request, &voters, &reports, committed, |tracks| self.titles(tracks))?;
         Ok(reports)
@@ -168,6 +169,12 @@ impl ClusterService {
         self.group
             .read(|shard| ids.filter_map(|id| Some(shard.track(&id)?.title.clone())).collect())
     }
+}
+
+/// Whether a track's file is in a folder of this node.
+fn is_from(state: &Shard, track: TrackId, node: u64) -> bool {
+    let library = state.library();
+    library.items_of(track).filter_map(|item| library.source_of(item)).any(|it| it.node == node)
 }
 
 /// The songs that each report names as missing.

@@ -41,12 +41,14 @@ impl Blobs {
         tracks.flat_map(|id| Self::files_of(state, id)).collect()
     }
 
-    /// What this node lacks of [`Blobs::essential`]. A cover or lyrics that no node has hold nothing up.
+    /// What this node lacks of [`Blobs::essential`]. A cover or lyrics that no running node provides hold nothing up.
     #[doc(hidden)]
     pub fn lacking_essential(&self, state: &Shard) -> Lacking {
         let mut lacking = Self::essential(state);
         lacking.retain(|id, _| self.store.held(id).is_none());
-        lacking.retain(|id, _| state.track(&id.track()).is_some() || !self.is_gone(id));
+        for file in self.unobtainable().iter().filter(|id| state.track(&id.track()).is_none()) {
+            lacking.remove(file);
+        }
         Lacking { files: lacking.len() as u64, bytes: lacking.values().sum() }
     }
 
