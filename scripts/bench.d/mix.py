@@ -39,7 +39,7 @@ def measure(jam: Path, mix: Path, home: Path, is_upload: bool) -> float:
     music = home / "Music"
     music.mkdir()
     # The host starts to play this one by itself.
-    silence = ["ffmpeg", "-v", "error", "-f", "lavfi", "-i", "anullsrc", "-t", "600", music / "Silence.flac"]
+    silence = ["ffmpeg", "-v", "error", "-f", "lavfi", "-i", "anullsrc", "-t", "600", str(music / "Silence.flac")]
     subprocess.run(silence, check=True)
 
     def run(*words: str) -> bytes:
