@@ -86,7 +86,8 @@ async fn back_up(
         (BackupPlace::Path(path), None) => {
             let mut writer = Writer::open_for(path, &state)?;
             if with_songs {
-                expect_all(download::songs(options, &mut cluster, &state, &mut writer).await?)?;
+                let lacking = download::songs(options, &mut cluster, &state, &mut writer).await?;
+                expect_all(attachments::count_required(&state, &lacking))?;
             }
             (path.clone(), writer.finish(state)?)
         }

@@ -37,16 +37,16 @@ pub(in crate::commands) async fn state(
     Err(malformed("an incomplete state"))
 }
 
-/// Gives `writer` the songs of a state that it lacks. Answers how many files the node could not give.
+/// Gives `writer` the songs of a state that it lacks. Returns the files that the node could not give.
 pub(super) async fn songs(
     options: &Options,
     cluster: &mut ClusterConnection,
     state: &State,
     writer: &mut Writer,
-) -> Result<usize, Failure> {
+) -> Result<Vec<(ContentHash, u64)>, Failure> {
     let lacking = writer.lacking(state);
     fetch(options, cluster, &lacking, async |piece| writer.add(piece)).await?;
-    Ok(writer.lacking(state).len())
+    Ok(writer.lacking(state))
 }
 
 /// As [`songs`], for a backup in a store.

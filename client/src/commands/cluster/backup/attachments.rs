@@ -9,6 +9,7 @@
 //!
 //! In an encrypted second folder, the name of each file also ends in `.age`.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -16,6 +17,7 @@ use std::path::{Path, PathBuf};
 use jam_backup::{Contents, State};
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::library::{Item, Source};
+use jam_proto::wire::v1::Track;
 use jam_world::system;
 
 use super::encryption::{SecretKeys, at, encrypted_name};
@@ -50,14 +52,24 @@ pub(in crate::commands) fn read(file: &Path, keys: &SecretKeys) -> io::Result<Ve
 
 /// The songs that the backup's node cannot copy again, with their covers and lyrics, which may have come from other files.
 pub(in crate::commands) fn irreplaceable(state: &State) -> Vec<ContentHash> {
-    let mut files: Vec<ContentHash> = Vec::new();
-    for (id, track) in state.shard.tracks().filter(|(id, _)| !has_original(state, **id)) {
-        files.push((*id).into());
-        let extras =
-            track.derived.iter().filter(|it| it.name == "cover" || it.name.ends_with("lyrics"));
-        files.extend(extras.filter_map(|it| ContentHash::from_wire(&it.id).ok()));
-    }
-    files
+    let tracks = state.shard.tracks().filter(|(id, _)| !has_original(state, **id));
+    tracks.flat_map(|(id, track)| files_of(*id, track)).collect()
+}
+
+/// How many of the files that a backup lacks must stop it. It can do without what its node makes again, and without the deferred
+/// copies of a machine that is off, which were never acknowledged.
+pub(super) fn count_required(state: &State, lacking: &[(ContentHash, u64)]) -> usize {
+    let deferred = state.shard.tracks().filter(|(id, _)| !state.shard.is_essential(**id));
+    let optional: BTreeSet<_> = deferred.flat_map(|(id, track)| files_of(*id, track)).collect();
+    let kept: BTreeSet<_> = irreplaceable(state).into_iter().collect();
+    lacking.iter().filter(|(id, _)| kept.contains(id) && !optional.contains(id)).count()
+}
+
+fn files_of(id: TrackId, track: &Track) -> impl Iterator<Item = ContentHash> {
+    let extras =
+        track.derived.iter().filter(|it| it.name == "cover" || it.name.ends_with("lyrics"));
+    let extras = extras.filter_map(|it| ContentHash::from_wire(&it.id).ok());
+    std::iter::once(id.into()).chain(extras)
 }
 
 /// How many such songs the restored data folder `data` lacks.

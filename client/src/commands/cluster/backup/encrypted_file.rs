@@ -7,6 +7,7 @@ use jam_backup::{Contents, SequentialWriter, State};
 use jam_proto::error_code::ErrorCode;
 use jam_world::system;
 
+use super::attachments::count_required;
 use super::encryption::{PublicKey, STORE_REFUSAL, at};
 use super::expect_all;
 use crate::cli::{BackupPlace, Options};
@@ -48,7 +49,7 @@ pub(super) async fn write(
     if with_songs {
         let lacking = writer.lacking(&state);
         download::fetch(options, cluster, &lacking, async |piece| writer.add(piece)).await?;
-        expect_all(writer.lacking(&state).len())?;
+        expect_all(count_required(&state, &writer.lacking(&state)))?;
     }
     let contents = writer.finish(state)?;
     let part = cipher.finish().map_err(failed)?;
