@@ -40,7 +40,9 @@ impl Steady {
 
 /// Refuses a file that a program is writing, even if that has stalled. Only Linux shows such programs.
 pub(crate) fn expect_complete(path: &Path) -> Result<(), Failure> {
-    let age = Steady::of(path)?.modified.and_then(|time| time.elapsed().ok());
+    // Reading the file gives better advice on what is missing.
+    let Ok(steady) = Steady::of(path) else { return Ok(()) };
+    let age = steady.modified.and_then(|time| time.elapsed().ok());
     if age.is_some_and(|age| age >= OPEN_MAX) {
         return Ok(());
     }
