@@ -133,6 +133,10 @@ impl Filling {
             stalled = item.filter(|it| state.state_of(it) == ItemState::Indexed).map(|it| it.id);
             let is_last = state.room(&self.room).is_some_and(|room| room.queue_len_at(now) <= 1);
             self.only_copied = stalled.is_some() && (self.only_copied || is_last);
+            // A mark that comes and goes between two looks at the library must still count as a change.
+            if state.library().unreachable_items().next().is_some() {
+                self.queueing.members.generation(state.library());
+            }
             let needed = self.fill(state).await?;
             let Some(item) = needed.or(stalled.filter(|_| self.only_copied)) else {
                 self.sort_ahead();
