@@ -138,7 +138,7 @@ use_dist() {
 
 simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --keep "$target/sim" "${@:2}"; }
 stage_sim() {
-    simulate 5..6
+    simulate 5..8
     "$bin/jam-chaos" sim --outages --seeds 0..9
 }
 
