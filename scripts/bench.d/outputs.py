@@ -146,6 +146,17 @@ def measure_wakes(outputs: list[Output]) -> None:
             output.measure_wake(player)
 
 
+def wait_for_port(port: int) -> None:
+    """`jam` gives up at once if nothing listens."""
+    deadline = time.monotonic() + 30
+    while time.monotonic() < deadline:
+        with socket.socket() as probe:
+            if probe.connect_ex(("127.0.0.1", port)) == 0:
+                return
+        time.sleep(0.05)
+    raise TimeoutError("the node did not start")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", type=Path, required=True)
@@ -161,6 +172,7 @@ def main() -> None:
         address = f"127.0.0.1:{port}"
         node = [options.bin / "jamd", "--id=1", f"--data={folder}/data", f"--listen={address}", f"--peers=1={address}"]
         stack.enter_context(running(node, private_environment(folder / "node")))
+        wait_for_port(port)
         jam: list[object] = [options.bin / "jam", "--json", f"--servers={address}", "--deadline=30"]
         outputs = [Output(kind, jam, folder, stack) for kind in (VIRTUAL, "PulseAudio", "PipeWire")]
         for _ in range(options.runs):
