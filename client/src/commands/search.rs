@@ -16,7 +16,8 @@ pub(super) async fn search(
     output: Output,
 ) -> Result<(), Failure> {
     let mut catalog = Catalog::open(options).await?;
-    let (words, kind) = (args.words.join(" "), args.kind.as_deref().unwrap_or_default());
+    let words = args.words.join(" ");
+    let kind = args.kind.as_deref().unwrap_or_default();
     // Scripts get the further types only if they ask.
     let types: (&str, &[&str]) = match (kind, output.is_json()) {
         ("all", _) | ("", false) => ("", &["genre", "podcast"]),

@@ -57,7 +57,8 @@ pub async fn link(
     if create {
         directory.catch_up().await?;
     }
-    let (purpose, now) = (Purpose::Room(room.clone(), Role::Guest), directory.now_unix() / 60);
+    let purpose = Purpose::Room(room.clone(), Role::Guest);
+    let now = directory.now_unix() / 60;
     let (wanted, state) = (purpose.clone(), directory.group.read(Shard::clone));
     let uses = state.settings().cap(Cap::InviteUses) as u32;
     let search = web.rooms.encoder.prepare(move || {
