@@ -84,6 +84,8 @@ test('a reload asks first, and the upload then resumes', async () => {
   await drop(sam, file);
   await ann.says('#queue', 'Large');
   assert.deepEqual([questions, offsets.slice(0, 2)], [['beforeunload'], ['0', '3000000']]);
+  // Further requests only ask for the progress of the check, from the end of the file.
+  for (const offset of offsets.slice(2)) assert.ok(Number(offset) > 3_000_000, `bytes from ${offset} were sent again`);
 });
 
 test('the end of a long queue can be reached, and a drag scrolls', async () => {
