@@ -57,8 +57,14 @@ impl FeatureLevel {
     pub const MASTERED: Self = Self(16);
     /// Votes order one person's own songs, and Previous and Undo reach further.
     pub const CONTROLS: Self = Self(16);
+    /// Speakers that a household shares, schedules and announcements.
+    pub const HOUSE: Self = Self(17);
+    /// Live sound and saved stations.
+    pub const LIVE: Self = Self(17);
+    /// Scrobbling, smart playlists and the details of artists.
+    pub const COLLECTION: Self = Self(17);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(16);
+    pub const CURRENT: Self = Self(17);
 }
 
 impl fmt::Display for FeatureLevel {
