@@ -46,6 +46,9 @@ pub use tls::{NodeTlsFiles, PairFiles, PeerTls, TlsFiles, TlsFlags};
 pub use values::{ElectionMs, Ladder, Peers};
 use values::{address, admin_address, grace, ladder, resolve};
 
+/// The default of `--packs-mb`.
+pub const PACKS_MB_DEFAULT: u64 = 8192;
+
 /// A Jam node: it stores rooms and songs, and replicates them to its peers.
 ///
 /// Every flag can also be set in the environment, as in JAM_DATA for --data, or in the --config file.
@@ -131,8 +134,8 @@ pub struct Args {
     /// The Opus bitrates in kbit/s that songs are transcoded to, for slow connections; or none
     #[arg(long, value_name = "24,96,…|none", default_value = "24,96,160,320", value_parser = ladder)]
     pub renditions: Ladder,
-    /// The maximum size of the cache of song segments on the disk, in megabytes
-    #[arg(long, value_name = "MB", default_value_t = 8192, value_parser = clap::value_parser!(u64).range(1..))]
+    /// The maximum size of the cache of song segments on the disk, in megabytes. The default shrinks to a twentieth of the free space
+    #[arg(long, value_name = "MB", default_value_t = PACKS_MB_DEFAULT, value_parser = clap::value_parser!(u64).range(1..))]
     pub packs_mb: u64,
     /// The maximum size of the cache of song segments in memory, in megabytes
     #[arg(long, value_name = "MB", default_value_t = 64, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]

@@ -1,7 +1,7 @@
 //! Songs in segments, as listeners fetch them: cut from the originals, kept in packs, the hot ones in memory.
 //!
-//! A pack is made when its song is taken, or when somebody asks for the first segment: cutting takes a moment, so
-//! packs are a bounded cache and no more. What is given away was checked against the hash in the manifest just before it came
+//! A song of ordinary size is cut into memory when somebody asks for it, and gets a pack only if that happens often. A larger
+//! one gets its pack when it is taken, or first asked for. Packs are a bounded cache and no more. What is given away was checked against the hash in the manifest just before it came
 //! into memory; a pack that does not pass is made again.
 
 mod cache;
@@ -105,7 +105,7 @@ impl Segments {
         if self.blobs.fetches_on_demand() && self.find(of).await?.is_none() {
             self.blobs.demand(blob).await?;
         }
-        let _turn = self.turns[usize::from(of.track.0[0]) % TURNS].lock().await;
+        let _turn = self.turn(of).await;
         if let Some(pack) = self.opened(of, &blob) {
             return Ok(pack);
         }
@@ -123,7 +123,8 @@ impl Segments {
         match of.quality {
             Quality::Original => match self.find(of).await? {
                 Some(pack) => Ok(pack),
-                None => self.make(of, track).await,
+                None if self.blobs.needs_pack(track.bytes) => self.make(of, track).await,
+                None => Ok(Pack::loose(self.cut_to_memory(of, track, 0).await?.manifest)),
             },
             Quality::Opus(_) => self.rendition(blob).await,
         }
@@ -191,11 +192,8 @@ impl Segments {
                 return Ok(bytes);
             }
             if pack.is_uncached() {
-                Box::pin(in_own_task(self.clone().cut_from(of, index))).await?;
-                if let Some(bytes) = self.cache.find(of, index, &info.hash) {
-                    return Ok(bytes);
-                }
-                continue;
+                let cut = self.clone().cut_again(of, pack.clone(), index);
+                return Box::pin(in_own_task(cut)).await;
             }
             let from = pack.clone();
             if let Some(bytes) = self.world.try_blocking(move || from.read(index)).await? {
@@ -238,6 +236,10 @@ impl Segments {
         page.gauge("jam_hot_segments_bytes", "Bytes of segments in memory.", cache);
         page.add(&self.served);
         self.decoded.tell(page);
+    }
+
+    async fn turn(&self, of: Rendition) -> tokio::sync::MutexGuard<'_, ()> {
+        self.turns[usize::from(of.track.0[0]) % TURNS].lock().await
     }
 
     fn opened(&self, of: Rendition, blob: &ContentHash) -> Option<Arc<Pack>> {

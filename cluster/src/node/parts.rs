@@ -233,8 +233,10 @@ impl Parts {
         let forwarder = Forwarder::new(group.clone(), links, metrics, cluster_id.clone());
         let cluster = SongCluster { group: group.clone(), forwarder: forwarder.clone() };
         let open = || -> std::io::Result<_> {
-            let packs =
-                PackStore::open(&self.world, &self.data, self.packs_bytes, group.disk_room())?;
+            let free_bytes = self.world.disk.free_bytes(&self.data).unwrap_or(u64::MAX);
+            let bytes_max = packs_limit(self.packs_bytes, free_bytes);
+            let room = group.disk_room();
+            let packs = PackStore::open_for_large_songs(&self.world, &self.data, bytes_max, room)?;
             let cluster = Arc::new(cluster);
             let blobs =
                 Blobs::open(&self.world, &self.data, cluster, packs.clone(), self.scrub, mirror)?;
@@ -288,5 +290,14 @@ impl Parts {
         tasks.spawn(jam_people::keep_files(people.clone(), founder));
         tasks.spawn(jam_people::erase_forgotten(group.clone()));
         people
+    }
+}
+
+/// The default of `--packs-mb` shrinks to a twentieth of the free space.
+fn packs_limit(configured_bytes: u64, free_bytes: u64) -> u64 {
+    const DEFAULT_BYTES: u64 = jam_api::config::PACKS_MB_DEFAULT * 1_000_000;
+    match configured_bytes {
+        DEFAULT_BYTES => DEFAULT_BYTES.min(free_bytes / 20),
+        bytes => bytes,
     }
 }

@@ -26,7 +26,7 @@ use crate::progress::Stage;
 pub(super) struct Judged {
     pub(super) lock: BlobLock,
     pub(super) song: (Track, Found),
-    /// Its segments, if the disk had room for them.
+    /// Its segments, if it needs a pack and the disk had room for that.
     pub(super) pack: Option<TempFile>,
     pub(super) ahead: Option<Ahead>,
 }
@@ -103,12 +103,14 @@ impl Blobs {
             None => estimated,
         };
         let packs = self.packs.clone();
+        let needs_pack = purpose == Purpose::Wanted && self.needs_pack(bytes);
         let judge = move || {
             let decoded = progress.watch(Stage::DECODE, file.clone());
             let ingest = || ingest::ingest(decoded, start.id, bytes, &start.file_name);
             let judged = known.map_or_else(ingest, Ok).map_err(SongError::from);
             let cut = judged.and_then(|song| {
-                let pack = packs::cut_new(&packs, progress.watch(Stage::CUT, file), &song.0)?;
+                let file = progress.watch(Stage::CUT, file);
+                let pack = packs::cut_new(&packs, file, &song.0, needs_pack)?;
                 Ok((song, pack))
             });
             if let Err(SongError::Unsupported(_)) = &cut {
@@ -123,6 +125,11 @@ impl Blobs {
             (request::current().map(display), began.elapsed().as_millis() as u64);
         tracing::info!(request, song = %id, bytes, took_ms, "checked and decoded a song");
         Ok(Judged { lock, song, pack, ahead })
+    }
+
+    /// Whether a song of this size gets a pack at once. Where songs are only cached, the pack may outlast its song.
+    pub(crate) fn needs_pack(&self, bytes: u64) -> bool {
+        bytes > self.packs.loose_bytes_max || self.fetches_on_demand()
     }
 
     /// For bytes that came before, and were not committed then, or were forgotten since.

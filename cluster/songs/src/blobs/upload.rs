@@ -232,7 +232,7 @@ impl Blobs {
         lock.finish().await.map_err(|error| SongError::of_write(error, bytes))?;
         let (packs, original) =
             (self.packs.clone(), packs::Rendition { track: id, quality: Quality::Original });
-        if let Some(pack) = pack.filter(|_| purpose == Purpose::Wanted)
+        if let Some(pack) = pack
             && let Err(error) = self.world.try_blocking(move || packs.install(original, pack)).await
         {
             tracing::warn!(song = %id, %error, "a new song's segments were not cached; they are cut again when they are asked for");

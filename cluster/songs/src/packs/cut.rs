@@ -23,8 +23,8 @@ pub enum CutError {
     Disk(#[from] io::Error),
 }
 
-/// Cuts a song that is about to be taken, so that one that can't be cut is refused. Blocks. Without room for the pack it is cut
-/// all the same, for the sake of the refusal.
+/// Cuts a song that is about to be taken, so that one that can't be cut is refused. Blocks. Without a need or room for the
+/// pack it is cut all the same, for the sake of the refusal.
 ///
 /// # Errors
 /// Those of the song.
@@ -32,16 +32,19 @@ pub(crate) fn cut_new(
     packs: &Arc<PackStore>,
     file: Arc<dyn File>,
     track: &Track,
+    needs_pack: bool,
 ) -> Result<Option<TempFile>, CutError> {
-    match cut_into(packs, file.clone(), track) {
-        Ok((temp_file, _)) => Ok(Some(temp_file)),
-        Err(error @ CutError::Refused(_)) => Err(error),
-        Err(CutError::Disk(error)) => {
-            tracing::warn!(%error, "no pack was written for a new song");
-            cut(file, track, |_, _| Ok(()))?;
-            Ok(None)
+    if needs_pack {
+        match cut_into(packs, file.clone(), track) {
+            Ok((temp_file, _)) => return Ok(Some(temp_file)),
+            Err(error @ CutError::Refused(_)) => return Err(error),
+            Err(CutError::Disk(error)) => {
+                tracing::warn!(%error, "no pack was written for a new song");
+            }
         }
     }
+    cut(file, track, |_, _| Ok(()))?;
+    Ok(None)
 }
 
 /// Cuts a song into a pack. Blocks.

@@ -5,6 +5,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use jam_media::{Manifest, SEGMENT_BYTES_MAX};
@@ -21,8 +22,10 @@ pub struct Pack {
     hash: [u8; 32],
     /// Where each segment begins.
     offsets: Vec<u64>,
-    /// `None`: the segments are nowhere; the disk had no room for them.
+    /// `None`: the segments are cut from the original when they are needed.
     file: Option<Arc<dyn File>>,
+    /// How often that has happened.
+    cuts: AtomicU64,
 }
 
 impl Pack {
@@ -41,7 +44,7 @@ impl Pack {
         };
         let offsets = manifest.segments().iter().map(place).collect();
         let hash = blake3::hash(&wire).into();
-        Self { manifest, wire: wire.into(), hash, offsets, file }
+        Self { manifest, wire: wire.into(), hash, offsets, file, cuts: AtomicU64::new(0) }
     }
 
     /// Opens one. Blocks. `None`: this is no whole pack.
@@ -70,6 +73,11 @@ impl Pack {
     /// Whether the segments are in no file.
     pub(crate) fn is_uncached(&self) -> bool {
         self.file.is_none()
+    }
+
+    /// Notes that the song is cut once more, and returns how often it was before.
+    pub(crate) fn count_cut(&self) -> u64 {
+        self.cuts.fetch_add(1, Ordering::Relaxed)
     }
 
     /// What it is.

@@ -17,12 +17,16 @@ use super::Rendition;
 
 /// What a pack's name ends in while it is written.
 const DRAFT: &str = "draft";
+/// A node cuts a song up to this size when it is asked for, which takes some milliseconds and spares the disk a second copy.
+const LOOSE_BYTES_MAX: u64 = 64 << 20;
 
 /// Packs on a disk.
 pub struct PackStore {
     world: World,
     folder: PathBuf,
     bytes_max: u64,
+    /// Songs up to this size start without a pack.
+    pub(crate) loose_bytes_max: u64,
     packs: Mutex<Packs>,
     pub(super) temp_files: TempFiles,
     /// On its disk, for songs as well.
@@ -46,6 +50,22 @@ impl PackStore {
         bytes_max: u64,
         room: DiskRoom,
     ) -> io::Result<Arc<Self>> {
+        Ok(Arc::new(Self::load(world, data, bytes_max, room)?))
+    }
+
+    /// As [`Self::open`], but songs of ordinary size start without a pack.
+    #[doc(hidden)]
+    pub fn open_for_large_songs(
+        world: &World,
+        data: &Path,
+        bytes_max: u64,
+        room: DiskRoom,
+    ) -> io::Result<Arc<Self>> {
+        let store = Self::load(world, data, bytes_max, room)?;
+        Ok(Arc::new(Self { loose_bytes_max: LOOSE_BYTES_MAX, ..store }))
+    }
+
+    fn load(world: &World, data: &Path, bytes_max: u64, room: DiskRoom) -> io::Result<Self> {
         let folder = data.join("packs");
         world.disk.make_folder(&folder)?;
         let mut found = world.disk.list(&folder)?;
@@ -58,14 +78,15 @@ impl PackStore {
                 packs.put(name, meta.len);
             }
         }
-        Ok(Arc::new(Self {
+        Ok(Self {
             world: world.clone(),
             temp_files: TempFiles::new(world.disk.clone(), folder.clone(), DRAFT),
             room,
             folder,
             bytes_max,
+            loose_bytes_max: 0,
             packs: Mutex::new(packs),
-        }))
+        })
     }
 
     /// The file of a pack. Blocks.

@@ -48,6 +48,10 @@ impl SegmentCache {
         }
     }
 
+    pub(super) fn bytes_max(&self) -> u64 {
+        self.bytes_max
+    }
+
     /// Bytes in memory.
     pub(super) fn bytes(&self) -> u64 {
         self.lock().bytes

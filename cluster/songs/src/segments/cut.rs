@@ -1,8 +1,9 @@
-//! Makes packs of the originals that are here, when somebody asks for them.
+//! Cuts the originals that are here into memory or into packs, when somebody asks for them.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
+use jam_media::Manifest;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::wire::v1::Track;
 use jam_world::File;
@@ -11,8 +12,17 @@ use super::Segments;
 use crate::blobs::{SongError, has_hash};
 use crate::packs::{CutError, Pack, Rendition, cut, cut_into};
 
-/// Segments that are kept in memory of a song for whose pack the disk has no room: about a minute.
-const LOOSE_AHEAD: usize = 12;
+/// A player fetches from this many songs at once, so one cut fills only its share of the memory.
+const SONGS_IN_MEMORY: u64 = 3;
+/// A song gets a pack once it has been cut for this many plays from start to end.
+const PASSES_WITHOUT_PACK: u64 = 3;
+
+/// The result of a cut that wrote nothing.
+pub(super) struct InMemory {
+    pub(super) manifest: Manifest,
+    /// The segment that was asked for, unless the song ends before it.
+    first: Option<Bytes>,
+}
 
 impl Segments {
     /// The pack that is on the disk, if it is a whole one.
@@ -47,37 +57,69 @@ impl Segments {
         made?.ok_or_else(|| self.suspect(of.track.into()))
     }
 
-    /// Cuts a song once more, and keeps some of its segments in memory, from one of them on.
-    pub(super) async fn cut_from(
+    /// Returns a segment of a song that has no pack. If the song keeps falling out of memory, it gets one.
+    pub(super) async fn cut_again(
         self: Arc<Self>,
         of: Rendition,
+        loose: Arc<Pack>,
         index: usize,
-    ) -> Result<(), SongError> {
+    ) -> Result<Bytes, SongError> {
         let track = self.blobs.committed(&of.track).await?;
+        let _turn = self.turn(of).await;
+        let hash = loose.manifest().segments()[index].hash;
+        // Another listener may have had it cut meanwhile.
+        if let Some(bytes) = self.cache.find(of, index, &hash) {
+            return Ok(bytes);
+        }
+        let cuts_for_one_pass = track.bytes.div_ceil(self.kept_bytes_max());
+        if loose.count_cut() == PASSES_WITHOUT_PACK * cuts_for_one_pass {
+            let pack = Arc::new(self.make(of, &track).await?);
+            self.lock_opened().put(of, (of.track.into(), pack));
+        }
+        let wanted = self.cut_to_memory(of, &track, index).await?.first;
+        wanted.ok_or(SongError::ManifestChanged)
+    }
+
+    /// Cuts a song that is here, and keeps its segments from `index` on in memory, as many as one song may have there.
+    pub(super) async fn cut_to_memory(
+        &self,
+        of: Rendition,
+        track: &Track,
+        index: usize,
+    ) -> Result<InMemory, SongError> {
         let file = self.original(of.track).await?;
         let _permit = self.cutting.acquire().await.map_err(|_| SongError::Busy)?;
+        let track = track.clone();
+        let mut free_bytes = self.kept_bytes_max();
         let work = move || {
-            let mut kept: Vec<(usize, [u8; 32], Bytes)> = Vec::new();
-            let mut number = 0;
             if !has_hash(&file, &of.track.into())? {
                 return Ok(None);
             }
-            cut(file, &track, |info, bytes| {
-                if (index..index + LOOSE_AHEAD).contains(&number) {
+            let mut kept: Vec<(usize, [u8; 32], Bytes)> = Vec::new();
+            let mut number = 0;
+            let manifest = cut(file, &track, |info, bytes| {
+                if number >= index && free_bytes > 0 {
+                    free_bytes = free_bytes.saturating_sub(bytes.len() as u64);
                     kept.push((number, info.hash, bytes.into()));
                 }
                 number += 1;
                 Ok(())
             })?;
-            Ok(Some(kept))
+            Ok(Some((manifest, kept)))
         };
         let done: Result<_, SongError> = self.world.awaited(work).await?;
-        let kept = done?.ok_or_else(|| self.suspect(of.track.into()))?;
-        // The one that is asked for comes last, so that it is not the first to go.
+        let (manifest, kept) = done?.ok_or_else(|| self.suspect(of.track.into()))?;
+        let first = kept.first().map(|(_, _, bytes)| bytes.clone());
+        // The earliest comes last, so that it is not the first to go.
         for (number, hash, bytes) in kept.into_iter().rev() {
             self.cache.keep(of, number, hash, bytes);
         }
-        Ok(())
+        Ok(InMemory { manifest, first })
+    }
+
+    /// How much of one song a cut leaves in memory.
+    fn kept_bytes_max(&self) -> u64 {
+        (self.cache.bytes_max() / SONGS_IN_MEMORY).max(1)
     }
 
     /// The pack of a rendition, whose bytes are kept like a song's.
