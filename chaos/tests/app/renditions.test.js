@@ -30,7 +30,7 @@ test('the first phone starts in Opus, and only then are the next songs transcode
   await until('the next songs in Opus', () => later.every(isTranscoded));
   server.jam('play', room);
   await tab.hears();
-  assert.ok(fetched.some((url) => url.includes('/96/0/')));
+  await until('the better rendition', () => fetched.some((url) => /\/96\/\d+\//.test(url)));
   assert.deepEqual(
     fetched.filter((url) => url.includes('/original/')),
     [],

@@ -48,8 +48,9 @@ for (const [name, change, expected] of [
   });
 }
 
-/** The first segments that a page fetches when it joins a song over a link of `linkKbps`, as `QUALITY/INDEX`. */
-async function firstFetches(context, linkKbps, count) {
+/** The first segments that a page fetches when it joins a song over a link of `linkKbps`, as `QUALITY/INDEX`.
+ * The node offers each list of `offers` in turn. */
+async function firstFetches(context, linkKbps, count, offers = [[24, 96]]) {
   const length = 40;
   const all = Array.from({ length }, (_, index) => ({ hash: 'h', first_frame: index * FRAMES, frames: FRAMES }));
   const fetched = [];
@@ -65,9 +66,12 @@ async function firstFetches(context, linkKbps, count) {
     nowMs += (8 * bytes.length) / linkKbps;
     return { bytes: bytes.buffer, headers: new Headers() };
   };
-  const song = { entry: 1, track: 'a', frames: length * FRAMES, sample_rate: 48_000, renditions: [24, 96] };
-  new Songs({ get }, () => {}).follow([{ from_ns: 0, position_ns: 1e9, playing: true, song }], 0);
-  await setImmediate();
+  const songs = new Songs({ get }, () => {});
+  for (const renditions of offers) {
+    const song = { entry: 1, track: 'a', frames: length * FRAMES, sample_rate: 48_000, renditions };
+    songs.follow([{ from_ns: 0, position_ns: 1e9, playing: true, song }], 0);
+    await setImmediate();
+  }
   return fetched.slice(0, count);
 }
 
@@ -77,4 +81,9 @@ test('a slow link starts at the lowest quality, and improves once it has a buffe
 
 test('a fast link starts at the best quality', async (context) => {
   assert.deepEqual(await firstFetches(context, 1_000, 2), ['96/0', '96/1']);
+});
+
+test('the first phone leaves the lowest quality when the node has made a better one', async (context) => {
+  const fetched = await firstFetches(context, 1_000, 42, [[24], [24, 96]]);
+  assert.deepEqual(fetched.slice(39), ['24/39', '96/2', '96/3']);
 });

@@ -23,6 +23,8 @@ const OUTAGE_SHARE = 0.25;
 const MEASURED_BYTES_MIN = 14_000;
 /** A manifest that takes longer is the first sign of a slow link. */
 const SLOW_MANIFEST_MS = 80;
+/** What stays of the standby rendition when a better one can be fetched in its place. */
+const STANDBY_NS = 10e9;
 /** From a silence until so much is buffered, the link counts as so much slower. A segment then takes about a second. */
 const CATCH_UP = { ns: 15e9, share: 0.4 };
 const IMPORT_TIMEOUT_MS = 800;
@@ -30,6 +32,8 @@ const IMPORT_TIMEOUT_MS = 800;
 export class Songs {
   /** By track, the one that was wanted last at the end. Of its renditions, the one that was read last comes first. @type {Map<string, Rendition[]>} */
   #renditions = new Map();
+  /** Those that were fetched because the node had no other yet. @type {WeakSet<Rendition>} */
+  #standby = new WeakSet();
   /** @type {Want[]} */
   #wants = [];
   /** Paths that are being fetched. @type {Set<string>} */
@@ -78,8 +82,19 @@ export class Songs {
     for (const [abort, track] of this.#fetchingPcm) {
       if (!wantsOf(track).some(({ song }) => this.#choose(song).isPcm)) abort.abort();
     }
+    for (const want of this.#wants) this.#replaceStandby(want);
     this.#fetchMore();
     this.#decodeHeads();
+  }
+
+  /** Makes way for a better rendition, once the node has one that the link carries. @param {Want} want */
+  #replaceStandby({ song, fromNs }) {
+    const rendition = this.#renditions.get(song.track)?.find((it) => this.#standby.has(it));
+    if (!rendition || this.#choose(song).quality === `${song.renditions[0]}`) return;
+    this.#standby.delete(rendition);
+    for (const index of rendition.held.keys()) {
+      if (rendition.startOf(index) > fromNs + STANDBY_NS) rendition.held.delete(index);
+    }
   }
 
   /** Null while the samples are on their way. @param {Song} song @param {number} fromNs @param {number} toNs */
@@ -145,6 +160,7 @@ export class Songs {
         const manifest = JSON.parse(new TextDecoder().decode(bytes));
         all.push(new Rendition(path, manifest, isPcm, (succeeds) => (succeeds ? this.#wake() : this.#giveUpOpus())));
         all[all.length - 1].headers = headers;
+        if (!isPcm && song.renditions.length === 1) this.#standby.add(all[all.length - 1]);
         const isSlow = this.#isCatchingUp && performance.now() - beganMs > SLOW_MANIFEST_MS;
         if (isSlow && this.#lineKbps === Infinity) this.#lineKbps = kbpsOf(bytes);
       });

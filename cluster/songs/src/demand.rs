@@ -1,6 +1,6 @@
 //! Which renditions listeners need now or soon. Pure.
 //!
-//! A phone may join a room at any moment, and a link may slow down, so the song that plays has the low bitrates. All else
+//! A phone may join a room at any moment, and a link may slow down, so the song that plays has the lowest bitrate. All else
 //! waits until a listener of the room fetches renditions.
 
 use std::collections::BTreeMap;
@@ -12,9 +12,9 @@ use jam_proto::time::{Flicks, SharedTime};
 
 use super::queued::{PAUSE, soonest_first};
 
-/// The bitrates up to this one are kept ready: good enough to start with, and small enough for a slow link.
-const STANDBY_KBPS: u32 = 96;
-/// A song gets those this long before it starts, plus an eighth of its length: a slow machine needs that to encode it.
+/// The bitrate that is kept ready: enough for a first phone to start with, also on a slow link.
+const STANDBY_KBPS: u32 = jam_media::LADDER_KBPS[0];
+/// A song gets it this long before it starts, plus an eighth of its length: a slow machine needs that to encode it.
 const STANDBY_AHEAD: Flicks = Flicks::from_secs(20);
 /// After the current one. `jam join` fetches three, so each is ready before it is asked for.
 const SONGS_AHEAD: usize = 4;
@@ -103,12 +103,12 @@ mod tests {
     }
 
     #[test]
-    fn without_a_taker_only_the_song_that_plays_or_is_about_to_has_the_low_bitrates() {
-        assert_eq!(needed(&party(false), 1000, None), [(1, 96)]);
+    fn without_a_taker_only_the_song_that_plays_or_is_about_to_has_the_lowest_bitrate() {
+        assert_eq!(needed(&party(false), 1000, None), [(1, 24)]);
         let shard = party(true);
-        assert_eq!(needed(&shard, 180, None), [(1, 96)]);
-        assert_eq!(needed(&shard, 200, None), [(1, 96), (2, 96)]);
-        assert_eq!(needed(&shard, 250, None), [(2, 96)]);
+        assert_eq!(needed(&shard, 180, None), [(1, 24)]);
+        assert_eq!(needed(&shard, 200, None), [(1, 24), (2, 24)]);
+        assert_eq!(needed(&shard, 250, None), [(2, 24)]);
         assert_eq!(needed(&shard, 3000, None), []);
     }
 
@@ -116,7 +116,7 @@ mod tests {
     fn a_listener_gets_the_next_songs_up_to_its_bitrate() {
         let shard = party(true);
         assert_eq!(needed(&shard, 250, Some(160)), [2, 3, 4, 5, 6].map(|song| (song, 160)));
-        assert_eq!(needed(&shard, 0, Some(24)), [(1, 96), (2, 24), (3, 24), (4, 24), (5, 24)]);
+        assert_eq!(needed(&shard, 0, Some(24)), [1, 2, 3, 4, 5].map(|song| (song, 24)));
         assert_eq!(needed(&party(false), 0, Some(160)), [1, 2, 3, 4, 5].map(|song| (song, 160)));
     }
 }

@@ -49,7 +49,7 @@ async fn the_current_song_is_ready_for_a_slow_link_and_the_rest_waits_for_a_list
         })
         .await
     };
-    until([&[24, 96], &[], &[], &[], &[], &[]]).await;
+    until([&[24], &[], &[], &[], &[], &[]]).await;
 
     let _listener = jam.spawn(&["join", "--headless", "--output=virtual", "--quality=high"]);
     let high = &[24, 96, 160][..];
