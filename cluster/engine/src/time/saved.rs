@@ -1,7 +1,7 @@
 //! The node's map on disk. A node that restarts within the same boot continues its clock, because the raw clock, and so shared
 //! time, kept running while it was down.
 //!
-//! There are two files. `clock.json` is replaced every second while a room plays, and is not synced, which would cost one disk
+//! There are two files. `clock.json` is overwritten every second while a room plays, and is not synced, which would cost one disk
 //! sync per second. `clock.synced.json` is synced occasionally, and is certain to survive a power cut. The first line of each
 //! holds the format number and a checksum of the rest. An unusable file is treated as missing.
 
@@ -75,7 +75,13 @@ impl From<&Saved> for Contents {
 
 impl Contents {
     fn to_text(&self) -> io::Result<Vec<u8>> {
-        let body = serde_json::to_vec(self)?;
+        self.to_padded_text(0)
+    }
+
+    /// Adds spaces to a body that has fewer than `body_bytes`.
+    fn to_padded_text(&self, body_bytes: usize) -> io::Result<Vec<u8>> {
+        let mut body = serde_json::to_vec(self)?;
+        body.resize(body.len().max(body_bytes), b' ');
         let mut text = serde_json::to_vec(&Header { format: FORMAT, checksum: checksum(&body) })?;
         text.push(b'\n');
         text.extend(body);
@@ -90,6 +96,9 @@ impl Contents {
         Self { clock, last_led: last_led.filter(is_valid) }
     }
 }
+
+/// The unsynced file always has a body of this size, so that it can be overwritten in place.
+const PADDED_BODY_BYTES: usize = 900;
 
 /// The first line of a file.
 #[derive(Serialize, Deserialize)]
@@ -225,8 +234,13 @@ impl Files {
     }
 
     pub(super) fn write(&self, disk: &dyn Disk, saved: &Contents) -> io::Result<()> {
+        let text = saved.to_padded_text(PADDED_BODY_BYTES)?;
+        // ext4 flushes a file that replaces another, but writes one that changes in place only twice a minute.
+        if disk.look(&self.last).is_ok_and(|meta| meta.len == text.len() as u64) {
+            return disk.open(&self.last, Open::Change)?.write_at(&text, 0);
+        }
         let new = self.last.with_extension("json.new");
-        disk.open(&new, Open::Anew)?.write_at(&saved.to_text()?, 0)?;
+        disk.open(&new, Open::Anew)?.write_at(&text, 0)?;
         disk.rename(&new, &self.last)
     }
 
@@ -327,6 +341,21 @@ mod tests {
         }
         std::fs::write(&files.last, b"{half").expect("written");
         assert_eq!(files.load(disk).expect("a damaged file is ignored"), None);
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn a_shorter_clock_overwrites_a_longer_one_in_place() {
+        use std::os::unix::fs::MetadataExt;
+        let (_folder, files, world) = folder();
+        let disk = world.disk.as_ref();
+        let inode = || std::fs::metadata(&files.last).expect("a file").ino();
+        files.store(disk, &saved()).expect("written");
+        let before = inode();
+        let shorter = Saved { shared: 1, ..saved() };
+        files.store(disk, &shorter).expect("written");
+        assert_eq!(files.load(disk).expect("read"), Some(shorter));
+        assert_eq!(inode(), before);
     }
 
     #[test]
