@@ -201,6 +201,12 @@ impl Library {
         self.copy_budget_bytes.unwrap_or(COPY_BUDGET_BYTES_DEFAULT)
     }
 
+    /// Whether the budget was set, and is not the default.
+    #[doc(hidden)]
+    pub fn has_copy_budget(&self) -> bool {
+        self.copy_budget_bytes.is_some()
+    }
+
     /// What a room takes from the library.
     pub fn room(&self, code: &RoomCode) -> Option<&RoomLibrary> {
         self.rooms.get(code)

@@ -59,6 +59,7 @@ impl Change<'_> {
                 ) => FeatureLevel::HOUSEHOLD,
                 Some(Kind::SetUnreachable(_)) => FeatureLevel::MASTERED,
                 Some(Kind::MergeUpload(_)) => FeatureLevel::CONTROLS,
+                Some(Kind::DefaultBudget(_)) => FeatureLevel::COLLECTION,
             },
         }
     }

@@ -13,11 +13,12 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::task::poll;
 use jam_engine::time::leader_jobs::{Leader, Needs};
 use jam_proto::ids::TrackId;
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Item, ItemId, ItemState};
 use jam_proto::shard::Shard;
 use jam_proto::time::{Flicks, SharedTime};
-use jam_proto::wire::log::v1::EvictCopies;
 use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::{EvictCopies, FolderChange, folder_change};
 use jam_songs::blobs::{Blobs, Purpose, Space};
 use tokio::time::{Instant, sleep};
 
@@ -72,6 +73,12 @@ impl Copies {
             return Ok(());
         }
         let Some(space) = self.blobs.space().await else { return Ok(()) };
+        let fitting = fitting_budget(space.for_songs);
+        let library = state.library();
+        let is_too_large = !library.has_copy_budget() && fitting < library.copy_budget_bytes();
+        if leads && is_too_large && state.level() >= FeatureLevel::COLLECTION {
+            return self.set_budget(fitting).await;
+        }
         if has_source && space.above_reserve() == 0 {
             self.restore_reserve().await?;
         }
@@ -88,6 +95,14 @@ impl Copies {
         let evicted = self.evict(&surplus, "to stay within the budget").await?;
         Arc::make_mut(tried).extend(evicted);
         self.copy(wanted, tried).await
+    }
+
+    /// The budget is in the log, so that no node copies what the leader would evict.
+    async fn set_budget(&self, bytes: u64) -> Result<(), ApiError> {
+        let change = FolderChange { kind: Some(folder_change::Kind::DefaultBudget(bytes)) };
+        self.queueing.changes.propose(operation(None, Kind::Folder(change))).await?;
+        tracing::info!(bytes, "lowered the budget for copies to fit this disk");
+        Ok(())
     }
 
     /// Evicts copies once other files have taken half of the reserve.
@@ -163,6 +178,12 @@ impl Copies {
         }
         Ok(())
     }
+}
+
+/// A quarter of the space for songs in whole GiB, and at least one.
+fn fitting_budget(space_bytes: u64) -> u64 {
+    const GIB: u64 = 1 << 30;
+    (space_bytes / 4 / GIB).max(1) * GIB
 }
 
 /// The least recently queued first, and those in playlists and likes last. Also returns whether they make up the excess.

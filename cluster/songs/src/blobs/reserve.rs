@@ -23,6 +23,8 @@ pub struct Space {
     pub spare: i64,
     /// What copying ahead leaves of it: 2 GiB, or on a small disk half of the space for songs.
     pub reserve: u64,
+    /// What the songs take now, and what is spare.
+    pub for_songs: u64,
 }
 
 impl Space {
@@ -44,7 +46,7 @@ impl Blobs {
         let room = self.store.room.clone();
         let spare = self.world.try_blocking(move || room.spare_bytes()).await.ok()?;
         let for_songs = self.store.total().1.saturating_add_signed(spare);
-        Some(Space { spare, reserve: RESERVE_BYTES_MAX.min(for_songs / 2) })
+        Some(Space { spare, reserve: RESERVE_BYTES_MAX.min(for_songs / 2), for_songs })
     }
 
     /// The requests for whoever can evict copies. Only the first caller gets any.

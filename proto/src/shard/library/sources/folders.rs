@@ -40,6 +40,10 @@ impl Shard {
             }
             Kind::VerifyCopy(verified) => self.verify_copy(verified, times),
             Kind::MergeUpload(merge) => self.merge_upload(merge),
+            Kind::DefaultBudget(bytes) => {
+                self.library.copy_budget_bytes.get_or_insert(*bytes);
+                Ok(Answer::default())
+            }
             Kind::SetUnreachable(set) => {
                 let (source, _) = self.expect_source(set.source)?;
                 for id in set.items.iter().copied().map(ItemId) {

@@ -84,3 +84,15 @@ fn a_split_off_folder_is_still_copied_and_a_single_move_changes_nothing() {
         assert_eq!(source.copies_all, is_copied);
     }
 }
+
+#[test]
+fn a_budget_that_fits_the_disk_never_overrides_the_operators() {
+    let mut catalog = Catalog::new();
+    let budget = |catalog: &Catalog| catalog.0.shard.library().copy_budget_bytes();
+    catalog.does(NODE, folder(Folder::DefaultBudget(5)));
+    assert_eq!(budget(&catalog), 5);
+    let set = log::ConfigureLibrary { copy_budget_bytes: Some(7), ..Default::default() };
+    catalog.does(OPERATOR, Kind::Configure(set));
+    catalog.does(NODE, folder(Folder::DefaultBudget(5)));
+    assert_eq!(budget(&catalog), 7);
+}
