@@ -87,6 +87,7 @@ fn levels_of_folder_changes() {
         ],
     );
     check(op, 16, [Some(Kind::SetUnreachable(any())), Some(Kind::MergeUpload(any()))]);
+    check(op, 17, [Some(Kind::DefaultBudget(any()))]);
 }
 
 #[test]
