@@ -197,8 +197,9 @@ impl Session<'_> {
         let dir = self.options.cache_dir()?.join("songs");
         let cannot =
             |error| Failure::local(format!("can't use the song cache in {}", dir.display()), error);
-        let bytes_max = self.args.cache_mb.saturating_mul(1 << 20);
-        DiskCache::open(self.options.dialer()?.world(), dir.clone(), bytes_max).map_err(cannot)
+        let world = self.options.dialer()?.world().clone();
+        DiskCache::for_player(&world, dir.clone(), self.args.cache_mb, self.identity.is_host)
+            .map_err(cannot)
     }
 
     fn start(

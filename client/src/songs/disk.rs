@@ -19,6 +19,10 @@ const PART: &str = ".part";
 const PART_KEPT: Duration = Duration::from_secs(24 * 3600);
 /// Bytes that are written between two looks at how much there is.
 const LOOK_EVERY_BYTES: u64 = 16 << 20;
+/// The default of `--cache-mb`.
+pub(crate) const CACHE_MB_DEFAULT: u64 = 1024;
+/// What a player holds in place of a cache: 25 minutes at 256 kbit/s, or 7 of FLAC.
+const MEMORY_BYTES_BESIDE_NODE: u64 = 48 << 20;
 
 /// The folder.
 #[derive(Clone, Debug)]
@@ -26,6 +30,8 @@ pub struct DiskCache {
     world: World,
     folder: PathBuf,
     bytes_max: u64,
+    /// Nothing is written or evicted, and segments stay in memory.
+    is_read_only: bool,
     /// What the folder held at the last look, and what this process has written since.
     listed: Arc<AtomicU64>,
     written: Arc<AtomicU64>,
@@ -42,12 +48,33 @@ impl DiskCache {
             world: world.clone(),
             folder,
             bytes_max,
+            is_read_only: false,
             listed: Arc::default(),
             written: Arc::default(),
         };
         cache.drop_old_parts()?;
         cache.evict(&BTreeSet::new(), bytes_max)?;
         Ok(cache)
+    }
+
+    /// Opens the cache of a player with this `--cache-mb`. By default, it takes at most a twentieth of the free space, and none
+    /// beside a node, which has the same songs on the same disk. Blocks.
+    pub(crate) fn for_player(
+        world: &World,
+        folder: PathBuf,
+        cache_mb: u64,
+        is_beside_node: bool,
+    ) -> io::Result<Self> {
+        let bytes_max = cache_mb.saturating_mul(1 << 20);
+        if cache_mb != CACHE_MB_DEFAULT {
+            return Self::open(world, folder, bytes_max);
+        }
+        if is_beside_node {
+            return Ok(Self { is_read_only: true, ..Self::open(world, folder, u64::MAX)? });
+        }
+        world.disk.make_folder(&folder)?;
+        let share = world.disk.free_bytes(&folder).map_or(u64::MAX, |free| free / 20);
+        Self::open(world, folder, share.clamp(MEMORY_BYTES_BESIDE_NODE, bytes_max))
     }
 
     /// How many bytes the segments may take.
@@ -125,6 +152,9 @@ impl DiskCache {
 
     /// How many bytes may be protected from eviction. The rest of the limit fills up between two evictions.
     pub(super) fn kept_bytes_max(&self) -> u64 {
+        if self.is_read_only {
+            return MEMORY_BYTES_BESIDE_NODE;
+        }
         self.bytes_max - self.slack_bytes()
     }
 
@@ -139,6 +169,9 @@ impl DiskCache {
         bytes: u64,
         keep: impl FnOnce() -> BTreeSet<[u8; 32]>,
     ) -> io::Result<bool> {
+        if self.is_read_only {
+            return Ok(false);
+        }
         let written = || self.written.load(Ordering::Relaxed);
         let fits = || self.listed.load(Ordering::Relaxed) + written() + bytes <= self.bytes_max;
         // Other processes may write to the folder too.
@@ -291,6 +324,20 @@ mod tests {
         let left: Vec<bool> =
             hashes.iter().map(|hash| cache.load(hash).expect("readable").is_some()).collect();
         assert_eq!(left, [true, false, true]);
+    }
+
+    #[test]
+    fn a_player_beside_a_node_reads_the_cache_of_others_and_leaves_it_alone() {
+        let (_folder, other) = cache(100);
+        let hash = store(&other, b"of another player");
+        let open = |cache_mb| {
+            DiskCache::for_player(&other.world, other.folder.clone(), cache_mb, true)
+                .expect("opens")
+        };
+        let cache = open(CACHE_MB_DEFAULT);
+        assert!(!cache.make_room(1, BTreeSet::new).expect("nothing to do"));
+        assert!(cache.load(&hash).expect("readable").is_some());
+        assert!(open(5).make_room(1, BTreeSet::new).expect("nothing to evict"));
     }
 
     #[test]

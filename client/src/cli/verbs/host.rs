@@ -88,7 +88,7 @@ pub(crate) struct HostArgs {
     /// Show a hint about firewalls if no guest has arrived after this time
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = time_span)]
     pub hint_after: Duration,
-    /// The maximum size of the song cache, in MiB
+    /// The maximum size of the song cache, in MiB. With the default, songs stay in memory, since the node has them on the disk
     #[arg(long, hide_short_help = true, default_value_t = 1024, value_name = "MIB")]
     pub cache_mb: u64,
     /// `--listen` was typed, or is in the environment.
