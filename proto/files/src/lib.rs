@@ -13,6 +13,8 @@ pub mod location;
 pub mod lyrics;
 pub mod names;
 pub mod settings;
+#[doc(hidden)]
+pub mod stations;
 pub mod table;
 
 pub use jam_media::decode_text;
