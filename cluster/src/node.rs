@@ -119,7 +119,7 @@ async fn run_until(
     let Startup { config, exceptions, .. } = &startup;
     let credential = credential(config)?;
     let _reloading = hangups.map(|it| certificates.clone().reload_on(it, world.clone()));
-    // All connections of a node go to other nodes.
+    // This encrypts the connections to other nodes. The fetcher has its own TLS.
     let world = certificates.apply_to(world);
     let (mut local, clock_saver) = tokio::select! {
         biased;
@@ -143,6 +143,7 @@ async fn run_until(
     parts.songs_cache_bytes = startup.songs_cache_mb.saturating_mul(1_000_000);
     parts.given_store.clone_from(&startup.songs_store);
     parts.eager_renditions = startup.eager_renditions;
+    parts.fetcher = jam_fetch::Fetcher::new(&parts.world, &startup.allow_fetch);
     parts.music.clone_from(&startup.music);
     parts.oidc.clone_from(&startup.oidc);
     let runtime = doors.runtime();

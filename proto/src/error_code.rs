@@ -222,9 +222,9 @@ error_codes! {
     Changed = "changed", Refused;
     /// There are no songs to use: the folder, list or room has none, or an import found none in the library.
     NoSongs = "no_songs", Refused;
-    /// `jam`: a feed or an episode is at a private host that was not allowed.
+    /// A feed, a station or another address is at a private host that was not allowed.
     PrivateHost = "private_host", Refused;
-    /// `jam`: a podcast's server did not answer, or answered with an error.
+    /// The server of a podcast, a station or another address did not answer, or answered with an error.
     FetchFailed = "fetch_failed", Refused;
     /// `jam`: some of several files were not added.
     SomeFailed = "some_failed", Refused;

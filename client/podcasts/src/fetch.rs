@@ -197,12 +197,7 @@ pub(crate) fn may_move(from: &Url, to: &Url) -> bool {
 
 /// A link as seen from `base`. It inherits the user name and password only within the same origin.
 pub(crate) fn resolve(base: &Url, link: &str) -> Result<Url, Error> {
-    let mut url = target::parse(base.join(link).map_err(|_| Error::NotHttp)?.as_str())?;
-    if url.origin() == base.origin() && url.username().is_empty() {
-        let set = url.set_username(base.username()).and(url.set_password(base.password()));
-        set.map_err(|()| Error::NotHttp)?;
-    }
-    Ok(url)
+    jam_fetch::address::resolve(base, link).map_err(target::invalid)
 }
 
 fn failed(url: &Url, why: String) -> Error {

@@ -1,6 +1,6 @@
 //! Podcast feeds and OPML files, fetching them within limits, and splitting long audiobooks.
 //!
-//! Only the client links this crate: a node never fetches a URL that a user supplies. URLs can hold secrets, so no error here
+//! Only the client links this crate: a node never fetches a feed or an episode. URLs can hold secrets, so no error here
 //! contains more of one than its host, and no type that holds one implements `Debug`.
 
 pub mod chapters;

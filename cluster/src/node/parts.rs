@@ -34,6 +34,7 @@ use jam_engine::time::presence::Presence;
 use jam_engine::time::saver::ClockSaver;
 use jam_engine::time::voters::Voters;
 use jam_features::library::sources::MusicFolder;
+use jam_fetch::Fetcher;
 use jam_people::Directory;
 use jam_proto::wire::log::v1::Machine;
 use jam_songs::blobs::{Blobs, Mirror, MirrorStore, MirrorTiming, Pace};
@@ -70,6 +71,8 @@ pub(super) struct Parts {
     pub moves: Arc<LeaderChanges>,
     pub links: Arc<NodeChannels>,
     pub lines: Arc<Lines>,
+    /// For every address that an account supplies.
+    pub fetcher: Fetcher,
     pub peer_tokens: Option<PeerTokens>,
     pub stopping: watch::Receiver<bool>,
     pub unheard: Duration,
@@ -133,6 +136,7 @@ impl Parts {
             metrics,
             moves: Arc::default(),
             links: Arc::new(NodeChannels::new(&world, credential)),
+            fetcher: Fetcher::new(&world, &[]),
             peer_tokens: config.access.peer_tokens.clone(),
             world,
             lines,

@@ -164,6 +164,7 @@ fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) ->
         command.args(["--insecure-listen", "--mdns", &state.name]);
     }
     command.args(args.public_url.iter().map(|url| format!("--public-url={url}")));
+    command.args(args.allow_fetch.iter().map(|host| format!("--allow-fetch={host}")));
     // It gets neither Ctrl-C, so that the player stops first, nor Ctrl-Z.
     system::detach(&mut command).stdin(Stdio::piped()).stdout(Stdio::null());
     command

@@ -35,6 +35,9 @@ pub struct CommandLine {
     /// Serve a loopback node without credentials even with a public --public-url or through a proxy; the proxy must then control access
     #[arg(long, help_heading = "Access options")]
     pub open_access: bool,
+    /// Let accounts make this node fetch from a private or local host, such as a radio server on the LAN; give it to every node. Repeatable
+    #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = jam_fetch::address::parse_allowed, help_heading = "Access options")]
+    allow_fetch: Vec<String>,
     /// Announce NAME.local by mDNS, and answer under that name; a node on loopback sends nothing
     #[arg(long, value_name = "NAME", value_parser = dns_label, help_heading = "Network options")]
     pub mdns: Option<String>,
@@ -88,6 +91,9 @@ pub struct Startup {
     pub eager_renditions: bool,
     #[doc(hidden)]
     pub exceptions: Exceptions,
+    /// The private hosts that accounts may make the node fetch from.
+    #[doc(hidden)]
+    pub allow_fetch: Vec<String>,
     #[doc(hidden)]
     pub music: Vec<MusicFolder>,
     #[doc(hidden)]
@@ -149,6 +155,7 @@ impl From<Config> for Startup {
             songs_store: None,
             eager_renditions: false,
             exceptions: Exceptions::default(),
+            allow_fetch: Vec::new(),
             music: Vec::new(),
             oidc: None,
         }
@@ -170,6 +177,7 @@ impl CommandLine {
             backup_encrypt_to,
             exit_with_stdin: _,
             open_access,
+            allow_fetch,
             music,
             oidc,
         } = self;
@@ -231,6 +239,7 @@ impl CommandLine {
             songs_store: None,
             eager_renditions,
             exceptions,
+            allow_fetch,
             music,
             oidc: oidc.check()?,
         })

@@ -1,0 +1,159 @@
+//! Sends requests. Each hop is resolved once, checked, and sent to exactly the checked addresses. Proxy variables are ignored,
+//! since a proxy would resolve the name again.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::Full;
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+use jam_link::first_success;
+use jam_link::tls::Trust;
+use jam_world::{Stream, World};
+use rustls::pki_types::ServerName;
+use tokio::sync::OnceCell;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use url::Url;
+
+use crate::icy::IcyAsHttp;
+use crate::{Error, Request, Response, address};
+
+/// Audio often passes through half a dozen counting services.
+const REDIRECTS_MAX: usize = 10;
+/// Until the last response's headers.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
+/// Limits the headers of a response.
+const BUFFER_BYTES_MAX: usize = 64 << 10;
+
+/// Reaches the public internet, and the hosts that were allowed. Cheap to clone.
+#[derive(Clone)]
+pub struct Fetcher {
+    world: World,
+    allowed: Arc<[String]>,
+    /// The system's certificates are loaded when they are first needed.
+    tls: Arc<OnceCell<TlsConnector>>,
+}
+
+impl Fetcher {
+    /// `allowed` are the hosts that may be private, from [`address::parse_allowed`].
+    pub fn new(world: &World, allowed: &[String]) -> Self {
+        Self { world: world.clone(), allowed: allowed.into(), tls: Arc::default() }
+    }
+
+    /// Follows redirects, and returns once the headers have arrived, whatever the status.
+    pub async fn send(&self, request: Request) -> Result<Response, Error> {
+        let silent = Error::unreachable(&request.url, "it does not answer; try again later");
+        timeout(ANSWER_TIMEOUT, self.follow(request)).await.map_err(|_| silent)?
+    }
+
+    /// Resolves a URL's host and applies the rules to it, without connecting. [`Self::send`] does this again.
+    pub async fn check(&self, url: &Url) -> Result<(), Error> {
+        self.resolve(url).await.map(drop)
+    }
+
+    async fn follow(&self, mut request: Request) -> Result<Response, Error> {
+        for _ in 0..=REDIRECTS_MAX {
+            let response = self.hop(&request).await?;
+            let is_redirect = matches!(response.status(), 301..=303 | 307 | 308);
+            let Some(link) = response.header("location").filter(|_| is_redirect) else {
+                return Ok(response);
+            };
+            request.redirect(address::resolve(&response.url, &String::from_utf8_lossy(link))?)?;
+        }
+        Err(Error::Invalid(format!(
+            "the address redirects more than {REDIRECTS_MAX} times, the limit; check it"
+        )))
+    }
+
+    async fn hop(&self, request: &Request) -> Result<Response, Error> {
+        let url = &request.url;
+        let message = request.to_http()?;
+        let (reader, writer) = tokio::io::split(self.connect(url).await?);
+        let stream = TokioIo::new(tokio::io::join(IcyAsHttp::new(reader), writer));
+        let broken = |error: hyper::Error| match error.is_parse() {
+            true => Error::unreachable(url, "it does not answer in HTTP; check the address"),
+            false => Error::unreachable(url, "it closed the connection; try again later"),
+        };
+        // Radio servers are old, and not strict about headers.
+        let mut options = http1::Builder::new();
+        options.title_case_headers(true).max_buf_size(BUFFER_BYTES_MAX);
+        options.allow_spaces_after_header_name_in_responses(true);
+        options.ignore_invalid_headers_in_responses(true);
+        let (mut sender, connection) =
+            options.handshake::<_, Full<Bytes>>(stream).await.map_err(broken)?;
+        let mut task = JoinSet::new();
+        // Its error also reaches the response or its body.
+        task.spawn(async move { drop(connection.await) });
+        let inner = sender.send_request(message).await.map_err(broken)?;
+        Ok(Response { url: url.clone(), inner, _connection: task })
+    }
+
+    async fn connect(&self, url: &Url) -> Result<Stream, Error> {
+        let mut attempts = Vec::new();
+        for found in self.resolve(url).await? {
+            let net = self.world.net.clone();
+            attempts.push(async move { net.dial(found).await });
+        }
+        let stream = first_success(attempts).await.map_err(|_| {
+            Error::unreachable(
+                url,
+                "it accepts no connection; check the address, or try again later",
+            )
+        })?;
+        if url.scheme() == "http" {
+            return Ok(stream);
+        }
+        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+        let name = ServerName::try_from(host.to_owned())
+            .map_err(|_| Error::unreachable(url, "no certificate can have that name; check it"))?;
+        let tls = self.tls.get_or_try_init(|| self.load_certificates()).await?;
+        match tls.connect(name, stream).await {
+            Ok(stream) => Ok(Box::new(stream)),
+            Err(error) => Err(Error::unreachable(url, explain_tls(&error))),
+        }
+    }
+
+    /// The addresses to connect to. One that is private refuses them all.
+    async fn resolve(&self, url: &Url) -> Result<Vec<String>, Error> {
+        let name = address::host_and_port(url);
+        let found = self.world.net.lookup(name.clone()).await.map_err(|_| {
+            Error::unreachable(url, "its name does not resolve; check the address and the network")
+        })?;
+        let passes = |it: &String| it.parse::<SocketAddr>().is_ok_and(|it| is_remote(it.ip()));
+        match address::is_allowed(url, &self.allowed) || found.iter().all(passes) {
+            true => Ok(found),
+            false => Err(Error::Private(name)),
+        }
+    }
+
+    async fn load_certificates(&self) -> Result<TlsConnector, Error> {
+        let clock = self.world.clock.clone();
+        let Ok(Ok(mut config)) = self.world.blocking(move || Trust::System.config(clock)).await
+        else {
+            let why = "https needs certificates that this machine lacks; install the package ca-certificates";
+            return Err(Error::Invalid(why.to_owned()));
+        };
+        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        Ok(TlsConnector::from(Arc::new(config)))
+    }
+}
+
+/// A machine's own network can have public addresses, as most homes with IPv6 do.
+fn is_remote(ip: IpAddr) -> bool {
+    let ip = ip.to_canonical();
+    address::is_public(ip) && !jam_lan::addresses().iter().any(|own| own.subnet.contains(&ip))
+}
+
+/// The library's own message quotes the names in the certificate.
+fn explain_tls(error: &std::io::Error) -> &'static str {
+    match error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>()) {
+        Some(rustls::Error::InvalidCertificate(_)) => {
+            "its certificate has expired, is for another name or is not trusted; check the address"
+        }
+        _ => "the TLS handshake failed; check whether the address should start with http://",
+    }
+}

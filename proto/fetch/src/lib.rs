@@ -1,0 +1,21 @@
+//! HTTP requests to addresses that users supply, which must not reach a private network.
+//!
+//! **This crate is internal.** It is no interface for other programs, and any release may change it.
+//!
+//! Whatever a node fetches or posts at an account's request goes through a [`Fetcher`]. URLs can hold secrets, so no error
+//! contains more of one than its host and port.
+
+pub mod address;
+mod error;
+mod fetcher;
+mod icy;
+mod request;
+mod response;
+#[cfg(test)]
+mod tests;
+
+pub use error::Error;
+pub use fetcher::Fetcher;
+pub use request::Request;
+pub use response::Response;
+pub use url::Url;

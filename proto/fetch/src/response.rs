@@ -1,0 +1,90 @@
+//! An answer whose body is read piece by piece.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::BodyExt;
+use hyper::body::Incoming;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use url::Url;
+
+use crate::Error;
+
+const STALL_MAX: Duration = Duration::from_secs(20);
+
+/// Dropping it closes the connection.
+pub struct Response {
+    pub(crate) url: Url,
+    pub(crate) inner: http::Response<Incoming>,
+    /// The task that reads from the connection.
+    pub(crate) _connection: JoinSet<()>,
+}
+
+impl Response {
+    /// Where the redirects ended. It may hold a password.
+    pub fn url(&self) -> &Url {
+        &self.url
+    }
+
+    /// The HTTP status code.
+    pub fn status(&self) -> u16 {
+        self.inner.status().as_u16()
+    }
+
+    /// The first header of this name. The server chose its bytes, so clean them before anybody sees them.
+    pub fn header(&self, name: &str) -> Option<&[u8]> {
+        self.inner.headers().get(name).map(|value| value.as_bytes())
+    }
+
+    /// `Content-Type` in lower case and without parameters, or empty.
+    pub fn media_type(&self) -> String {
+        let value = String::from_utf8_lossy(self.header("content-type").unwrap_or_default());
+        value.split(';').next().unwrap_or_default().trim().to_ascii_lowercase()
+    }
+
+    /// Turns any status but 2xx into an error.
+    pub fn success(self) -> Result<Self, Error> {
+        if self.inner.status().is_success() {
+            return Ok(self);
+        }
+        let host = self.url.host_str().unwrap_or_default().to_owned();
+        Err(Error::Status { host, status: self.status() })
+    }
+
+    /// The next bytes of the body, or `None` at its end. Fails after 20 s without any. Cancelling it loses nothing.
+    pub async fn chunk(&mut self) -> Result<Option<Bytes>, Error> {
+        loop {
+            let why = match timeout(STALL_MAX, self.inner.body_mut().frame()).await {
+                Ok(None) => return Ok(None),
+                Ok(Some(Ok(frame))) => match frame.into_data() {
+                    Ok(bytes) if !bytes.is_empty() => return Ok(Some(bytes)),
+                    _ => continue,
+                },
+                Ok(Some(Err(_))) => "the transfer broke off; try again later",
+                Err(_) => "it has stopped sending; try again later",
+            };
+            return Err(Error::unreachable(&self.url, why));
+        }
+    }
+
+    /// The rest of a short body. Fails if it is longer than `bytes_max`, or takes more than 20 s.
+    pub async fn bytes(mut self, bytes_max: usize) -> Result<Vec<u8>, Error> {
+        let slow = Error::unreachable(&self.url, "it sends too slowly; try again later");
+        timeout(STALL_MAX, self.read_to_end(bytes_max)).await.map_err(|_| slow)?
+    }
+
+    async fn read_to_end(&mut self, bytes_max: usize) -> Result<Vec<u8>, Error> {
+        let mut body = Vec::new();
+        while let Some(chunk) = self.chunk().await? {
+            if body.len() + chunk.len() > bytes_max {
+                let host = self.url.host_str().unwrap_or_default();
+                return Err(Error::Invalid(format!(
+                    "the answer of {host} has more than {bytes_max} bytes, the limit; check the address"
+                )));
+            }
+            body.extend_from_slice(&chunk);
+        }
+        Ok(body)
+    }
+}
