@@ -40,6 +40,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".jam.log.v1.ListPlan.arrangement")
         .boxed(".jam.v1.QueueRequest.arrangement")
         .boxed(".jam.v1.RoomSnapshot.rules")
+        .boxed(".jam.v1.RoomSnapshot.live")
+        .boxed(".jam.v1.LiveChanged.live")
         .compile_fds(compiler.file_descriptor_set())?;
     Ok(())
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::author::Author;
 use crate::ids::{EntryId, Revision, RoomCode, TrackId};
 use crate::level::FeatureLevel;
+use crate::live::{self, Live};
 use crate::loudness::Gain;
 use crate::rules::{MemberChange, Setting};
 use crate::time::{Flicks, SharedTime};
@@ -260,6 +261,15 @@ pub enum EventKind {
         /// The entry with its new tags.
         entry: Entry,
     },
+    /// Live sound started, ended, was held or resumed. The timeline pauses and resumes with it.
+    LiveChanged {
+        /// What happened to it.
+        change: live::Change,
+        /// As it is afterwards, or as it was at its end.
+        live: Arc<Live>,
+        /// Why it failed. Empty for any other change.
+        problem: String,
+    },
 }
 
 impl EventKind {
@@ -268,6 +278,7 @@ impl EventKind {
         match self {
             Self::OrderChanged | Self::VoteWithdrawn { .. } => FeatureLevel::LISTS,
             Self::Retagged { .. } => FeatureLevel::CONTROLS,
+            Self::LiveChanged { .. } => FeatureLevel::LIVE,
             _ => FeatureLevel::FIRST,
         }
     }

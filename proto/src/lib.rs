@@ -65,6 +65,7 @@
 //! - [`people`]: accounts, guests, devices and invites, and who may do what.
 //! - [`library`]: the catalog of songs, and who sees which.
 //! - [`order`]: the requests and the list that a room plays.
+//! - [`live`]: sound that a room plays in place of its queue.
 //! - [`playlists`]: playlists, likes and follows.
 //! - [`speakers`] and [`plays`]: which devices of an account sound, and what people have heard.
 //! - [`error_code`]: why something was not done, as nodes, clients and judges call it.
@@ -86,6 +87,7 @@ pub mod ids;
 pub mod level;
 pub mod library;
 pub mod limits;
+pub mod live;
 pub mod loudness;
 #[doc(hidden)]
 pub mod op_info;

@@ -14,6 +14,7 @@ mod action;
 mod authors;
 mod following;
 mod level;
+mod live;
 mod members;
 mod notes;
 mod parts;
@@ -35,10 +36,12 @@ mod votes;
 mod wire;
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use crate::author::Author;
 use crate::event::{Entry, Event, EventKind, Repeat};
 use crate::ids::{EntryId, Revision, RoomCode};
+use crate::live::Live;
 use crate::time::{Flicks, SharedTime};
 pub use action::{Action, LastAction};
 pub use parts::Parts;
@@ -71,6 +74,7 @@ pub struct Room {
     last_action: Option<LastAction>,
     stopped: Option<LastAction>,
     rules: Rules,
+    live: Option<Arc<Live>>,
 }
 
 /// An entry of the history.
@@ -125,6 +129,7 @@ impl Room {
             last_action: None,
             stopped: None,
             rules: Rules::default(),
+            live: None,
         })
     }
 
@@ -261,7 +266,9 @@ impl Room {
                 self.change_rules(event);
                 None
             }
+            EventKind::LiveChanged { change, live, .. } => self.change_live(*change, live, at),
             EventKind::Closed => {
+                self.live = None;
                 self.clear(turnover);
                 self.remove(self.current_id()?, at, turnover)
             }
@@ -351,7 +358,9 @@ impl Room {
     /// Makes `entry` current, from its start.
     fn continue_with(&mut self, at: SharedTime, entry: Option<Entry>) {
         self.count_turn(at);
-        self.rules.votes = Votes::default();
+        if self.current_live().is_none() {
+            self.rules.votes = Votes::default();
+        }
         let playing = self.timeline.last().playing;
         self.timeline.push(Piece { from: at, entry, position: Flicks::ZERO, playing });
         self.reserve_round_id();

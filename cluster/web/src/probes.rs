@@ -45,6 +45,7 @@ struct Report {
     silent_ns: i64,
     played_on_ns: Option<i64>,
     kbps: Option<u32>,
+    level: u32,
     #[serde(with = "hex")]
     receipt: Vec<u8>,
 }
@@ -117,6 +118,8 @@ impl Report {
             changes: self.changes,
             wanted_kbps: PAGE_KBPS,
             played_on_ns: self.played_on_ns,
+            level: self.level,
+            is_page: true,
         }
     }
 }

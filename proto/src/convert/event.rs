@@ -8,6 +8,7 @@ use super::{Malformed, check_length, instant, position};
 use crate::author::Author;
 use crate::event::{Entry, Event, EventKind, Repeat, Song};
 use crate::ids::{Revision, RoomCode, TrackId};
+use crate::live::{self, Live};
 use crate::loudness::Gain;
 use crate::rules::{MemberChange, Setting};
 use crate::wire::v1 as wire;
@@ -169,6 +170,14 @@ impl EventKind {
             Kind::Closed(wire::RoomClosed {}) => Self::Closed,
             Kind::OrderChanged(wire::OrderChanged {}) => Self::OrderChanged,
             Kind::VoteWithdrawn(vote) => Self::VoteWithdrawn { entry: named(vote.entry)? },
+            Kind::LiveChanged(changed) => Self::LiveChanged {
+                change: live::Change::parse(&changed.change)
+                    .ok_or(Malformed::Missing("what happened to the live sound"))?,
+                live: Arc::new(Live::from_wire(
+                    changed.live.as_deref().ok_or(Malformed::Missing("the live sound"))?,
+                )?),
+                problem: changed.problem.clone(),
+            },
             Kind::Retagged(retagged) => Self::Retagged {
                 entry: Entry::from_wire(
                     retagged.entry.as_ref().ok_or(Malformed::Missing("the entry"))?,
@@ -225,6 +234,13 @@ impl EventKind {
             }
             Self::Retagged { ref entry } => {
                 Kind::Retagged(wire::Retagged { entry: Some(entry.to_wire()) })
+            }
+            Self::LiveChanged { change, ref live, ref problem } => {
+                Kind::LiveChanged(wire::LiveChanged {
+                    change: change.as_str().to_owned(),
+                    live: Some(Box::new(live.to_wire())),
+                    problem: problem.clone(),
+                })
             }
             Self::Closed => Kind::Closed(wire::RoomClosed {}),
             Self::OrderChanged => Kind::OrderChanged(wire::OrderChanged {}),

@@ -1,5 +1,7 @@
 //! Finds and replaces the references to a person in a room. The functions here scan the whole queue unless they say otherwise.
 
+use std::sync::Arc;
+
 use super::Room;
 use super::rules::Rules;
 use crate::author::Author;
@@ -18,6 +20,7 @@ impl Room {
             || self.member_role(author).is_some()
             || [banned, &votes.voters, had_turn].iter().any(|people| people.contains(author))
             || self.last_action.iter().chain(&self.stopped).any(|action| action.by == *author)
+            || self.live().is_some_and(|live| live.by == *author)
             || self.leaving().any(|entry| entry.added_by == *author)
     }
 
@@ -36,6 +39,7 @@ impl Room {
         self.change_author_in_rules(was, now);
         change(&mut self.created_by);
         self.rules.owner.iter_mut().for_each(change);
+        self.live.iter_mut().for_each(|live| change(&mut Arc::make_mut(live).by));
         for action in self.last_action.iter_mut().chain(&mut self.stopped) {
             change(&mut action.by);
         }

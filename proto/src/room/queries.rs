@@ -232,6 +232,7 @@ impl Room {
         let now = self.at(time);
         !now.playing
             && now.entry.is_some()
+            && self.live().is_none()
             && self.last_action().is_none_or(|action| action.at <= time)
             && now.until.is_some_and(|until| self.at(until).playing)
     }

@@ -29,6 +29,9 @@ impl Room {
         song: Option<Arc<Song>>,
         effective_at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
+        if let Some(live) = self.live().filter(|_| self.is_about_live(command)) {
+            return self.validate_live(live, level, command, by, effective_at);
+        }
         let view = self.view(effective_at);
         let has_heard_level = level >= FeatureLevel::HEARD;
         match *command {

@@ -19,9 +19,9 @@ pub struct Votes {
 }
 
 impl Room {
-    /// Returns the votes to skip an entry. Only the current entry has any.
+    /// Returns the votes to skip an entry. Only the current entry has any, or the live sound in its place.
     pub fn votes(&self, entry: EntryId) -> Votes {
-        if self.current_id() == Some(entry) { self.rules.votes.clone() } else { Votes::default() }
+        if self.skippable_id() == Some(entry) { self.rules.votes.clone() } else { Votes::default() }
     }
 
     /// Validates a vote. A person's second vote is not counted, but it causes the skip if the existing votes are now enough.
@@ -45,13 +45,13 @@ impl Room {
     }
 
     pub(super) fn withdraw_vote(&mut self, entry: EntryId, by: &Author) {
-        if self.current_id() == Some(entry) {
+        if self.skippable_id() == Some(entry) {
             self.rules.votes.voters.remove(by);
         }
     }
 
     pub(super) fn add_vote(&mut self, entry: EntryId, by: &Author, needed: u32) {
-        if self.current_id() == Some(entry) {
+        if self.skippable_id() == Some(entry) {
             self.rules.votes.voters.insert(by.clone());
             self.rules.votes.needed = needed;
         }

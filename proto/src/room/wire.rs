@@ -1,6 +1,7 @@
 //! Conversion of rooms to and from snapshots.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::rules::Rules;
 use super::timeline::{Piece, Timeline};
@@ -10,6 +11,7 @@ use crate::convert::{self, Malformed};
 use crate::event::{Entry, Repeat};
 use crate::ids::{EntryId, Revision, RoomCode};
 use crate::limits;
+use crate::live::Live;
 use crate::wire::v1 as wire;
 
 /// All entries of a snapshot by id, for resolving the ids in pieces and for detecting duplicates.
@@ -64,6 +66,7 @@ impl Room {
             repeat: self.repeat.to_wire(),
             round: self.round.map_or(0, |round| round.0),
             rules: self.rules.write(0),
+            live: self.live().map(|live| Box::new(live.to_wire())),
         }
     }
 
@@ -117,6 +120,7 @@ impl Room {
             last_action: snapshot.last_action.as_ref().map(LastAction::from_wire).transpose()?,
             stopped: snapshot.stopped.as_ref().map(LastAction::from_wire).transpose()?,
             rules: snapshot.rules.as_deref().map(Rules::read).transpose()?.unwrap_or_default(),
+            live: snapshot.live.as_deref().map(Live::from_wire).transpose()?.map(Arc::new),
         };
         let begun: Vec<EntryId> = room.begun().collect();
         room.upcoming.set_returned(begun.into_iter());

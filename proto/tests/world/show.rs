@@ -63,6 +63,9 @@ pub fn event(event: &Event) -> String {
             format!("changed {person}: {}", change.as_str())
         }
         EventKind::Retagged { entry } => format!("retagged entry {}", entry.id),
+        EventKind::LiveChanged { change, live, .. } => {
+            format!("changed live sound {}: {}", live.stream, change.as_str())
+        }
         EventKind::OrderChanged => "changed the order".into(),
         EventKind::VoteWithdrawn { entry } => format!("withdrew the vote against entry {entry}"),
         EventKind::Closed => "closed the room".into(),

@@ -119,6 +119,8 @@ impl Presence {
             silent_ns: report.silent_ns,
             wanted_kbps: report.wanted_kbps,
             played_on_ns: report.played_on_ns,
+            level: report.level,
+            is_page: report.is_page,
         };
         if let Some(returns) = &mut inner.returns {
             returns.note_stream(stream, room, &listener);

@@ -87,6 +87,7 @@ impl Counting {
             | EventKind::AuthorChanged { .. }
             | EventKind::Noted { .. }
             | EventKind::Retagged { .. }
+            | EventKind::LiveChanged { .. }
             | EventKind::OrderChanged
             | EventKind::VoteWithdrawn { .. }
             | EventKind::MemberChanged { .. } => {}
