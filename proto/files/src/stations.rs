@@ -127,7 +127,7 @@ fn without_mirror_number(title: &str) -> Option<String> {
     let (before, rest) = title.split_once("(#")?;
     let (number, after) = rest.split_once(')')?;
     let name = || format!("{}{after}", before.trim_end()).trim().to_owned();
-    number.starts_with(|letter: char| letter.is_ascii_digit()).then(name)
+    number.chars().all(|letter| letter.is_ascii_digit() || " -/".contains(letter)).then(name)
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ fn mirrors_are_one_station() {
     assert_eq!(read(shoutcast), ["Jazz=http://a/1 http://a/2"]);
     let numbered = "#EXTINF:-1,Dub (#1): deep\nhttp://a/1\n#EXTINF:-1,Dub (#2): deep\nhttp://a/2\n";
     assert_eq!(read(numbered), ["Dub: deep=http://a/1 http://a/2"]);
+    assert_eq!(read("#EXTINF:-1,Pop (#1 Hits)\nhttp://a/1"), ["Pop (#1 Hits)=http://a/1"]);
 }
 
 #[test]
@@ -36,6 +37,10 @@ fn encodings_and_line_ends_do_not_matter() {
     let with_mark = format!("\u{feff}{text}").into_bytes();
     for bytes in [utf16, latin, with_mark, text.replace('\n', "").into_bytes()] {
         assert_eq!(read(bytes), ["Café=http://a/"]);
+    }
+    for line_end in ["\r", "\r\n", " \n", "\n  \n\n"] {
+        let text = ["#EXTM3U", "#EXTINF:-1,Café", "http://a/", ""].join(line_end);
+        assert_eq!(read(text), ["Café=http://a/"]);
     }
 }
 
