@@ -15,6 +15,7 @@ mod remote;
 mod rooms;
 mod route;
 mod search;
+mod stations;
 mod system;
 mod view;
 

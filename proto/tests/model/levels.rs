@@ -147,6 +147,15 @@ fn levels_of_party_changes() {
 }
 
 #[test]
+fn levels_of_station_changes() {
+    use log::change_stations::Kind;
+    let op = |kind| {
+        library(Some(log::library_change::Kind::ChangeStations(log::ChangeStations { kind })))
+    };
+    check(op, 17, [None, Some(Kind::Add(any())), Some(Kind::Edit(any())), Some(Kind::Remove(1))]);
+}
+
+#[test]
 fn levels_of_playlist_changes() {
     use log::playlist_change::Kind;
     check(

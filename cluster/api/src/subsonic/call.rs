@@ -11,6 +11,7 @@ use jam_features::library::changes::Changes;
 use jam_features::library::playlists::PlaylistService;
 use jam_features::library::queueing::Queueing;
 use jam_features::library::radio::Recommender;
+use jam_features::library::stations::StationService;
 use jam_people::Requester;
 use jam_proto::library::ItemId;
 use jam_proto::shard::Shard;
@@ -38,6 +39,7 @@ pub struct Services {
     pub catalog: Arc<CatalogService>,
     pub playlists: Arc<PlaylistService>,
     pub sources: Arc<dyn sources_server::Sources>,
+    pub stations: Arc<StationService>,
     pub queueing: Queueing,
     pub recommender: Recommender,
     pub relay: Arc<RelayService>,

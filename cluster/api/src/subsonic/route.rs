@@ -22,7 +22,7 @@ use super::call::{Call, Reply, Services, Shared, respond};
 use super::elements::Style::{Folders, Tags};
 use super::failure::{Answer, Failure};
 use super::view::View;
-use super::{browse, jukebox, lists, media, personal, playlists, search, system};
+use super::{browse, jukebox, lists, media, personal, playlists, search, stations, system};
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
 use crate::services::app_passwords::Credentials;
@@ -122,6 +122,10 @@ fn start<'a>(name: &str, call: &'a Call, head: &'a Parts) -> Option<BoxFuture<'a
         "createPlaylist" => playlists::create(call).boxed(),
         "updatePlaylist" => playlists::update(call).boxed(),
         "deletePlaylist" => playlists::delete(call).boxed(),
+        "getInternetRadioStations" => stations::list(call).boxed(),
+        "createInternetRadioStation" => stations::create(call).boxed(),
+        "updateInternetRadioStation" => stations::update(call).boxed(),
+        "deleteInternetRadioStation" => stations::delete(call).boxed(),
         "jukeboxControl" => jukebox::control(call).boxed(),
         "star" | "unstar" => personal::star(call, name == "unstar").boxed(),
         "setRating" => personal::rate(call).boxed(),
@@ -164,9 +168,6 @@ fn reader(name: &str) -> Option<fn(&View) -> Answer> {
         "getPlayQueueByIndex" => |view| personal::queue(view, true),
         "getBookmarks" => personal::bookmarks,
         // Apps show an error in place of a tab whose list is refused.
-        "getInternetRadioStations" => {
-            |_| system::none("internetRadioStations", "internetRadioStation")
-        }
         "getPodcasts" => |_| system::none("podcasts", "channel"),
         "getNewestPodcasts" => |_| system::none("newestPodcasts", "episode"),
         "getShares" => |_| system::none("shares", "share"),

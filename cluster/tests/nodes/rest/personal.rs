@@ -13,6 +13,7 @@ async fn what_an_app_stores_belongs_to_the_account() {
     edits_playlists(&olga, &bob);
     stars_and_scrobbles(&olga, &bob);
     rates_and_imports(&olga, &bob);
+    edits_stations(&olga, &bob);
 
     olga.ok("createBookmark?id={C}&position=12000&comment=here");
     let mark = olga.ok("getBookmarks")["bookmark"][0].take();
@@ -131,4 +132,21 @@ fn rates_and_imports(olga: &App, bob: &App) {
     rows.sort_by_key(|row| text(&row["title"]));
     assert_eq!(names(&json!(rows)), "A C Côte D Zoë");
     assert_eq!(json!([rows[0]["rating"], rows[1]["imported"]["plays"]]), json!([3, 40]));
+}
+
+fn edits_stations(olga: &App, bob: &App) {
+    let listed = |app: &App| app.ok("getInternetRadioStations")["internetRadioStation"].take();
+    let create = "createInternetRadioStation?streamUrl=http://radio.example/1&homepageUrl=home";
+    olga.ok(&format!("{create}&name=Jazz"));
+    assert_eq!(olga.error(&format!("{create}&name=Other")), 0);
+    let url = "http://radio.example/1";
+    let jazz = json!({"id": "station-1", "name": "Jazz", "streamUrl": url, "homePageUrl": "home"});
+    assert_eq!(listed(olga), json!([jazz]));
+    olga.ok("updateInternetRadioStation?id=station-1&name=Dub&streamUrl=http://radio.example/2");
+    let own = olga.native("Stations/List", json!({}))["stations"][0].take();
+    assert_eq!(json!([own["name"], own["url"]]), json!(["Dub", "http://radio.example/2"]));
+    assert_eq!(listed(bob), json!([]));
+    assert_eq!(bob.error("deleteInternetRadioStation?id=station-1"), 70);
+    olga.ok("deleteInternetRadioStation?id=station-1");
+    assert_eq!(listed(olga), json!([]));
 }

@@ -7,6 +7,7 @@ mod episodes;
 mod moves;
 mod parties;
 mod radio;
+mod stations;
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;

@@ -1,0 +1,182 @@
+//! The radio stations that accounts have saved. An address may hold a password, so nobody sees another person's.
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use super::export::{Field, Value};
+use super::{Feature, Proposal};
+use crate::author::{Author, User};
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::ids::{check_text, check_user_name};
+use crate::level::FeatureLevel;
+use crate::live::{NAME_BYTES_MAX, URL_BYTES_MAX};
+use crate::people;
+use crate::shard::answers::Answer;
+use crate::shard::{Applied, Shard};
+use crate::wire::log::v1 as log;
+use log::change_stations::Kind;
+use log::{SavedStation, SavedStations};
+
+const HOMEPAGE_BYTES_MAX: usize = 500;
+/// The most stations of one person.
+const STATIONS_MAX: usize = 500;
+/// The most stations of all people together, which take at most 55 MB.
+const ALL_STATIONS_MAX: usize = 20_000;
+
+/// By owner. An empty list stays, so that no id is used twice, and counts as one station.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(in crate::shard) struct StationLists(OrdMap<String, Arc<SavedStations>>);
+
+impl Feature for StationLists {
+    type Change<'a> = &'a log::ChangeStations;
+
+    const STORED_SINCE: FeatureLevel = FeatureLevel::LIVE;
+
+    fn level(change: Self::Change<'_>) -> FeatureLevel {
+        match change.kind {
+            None | Some(Kind::Add(_) | Kind::Edit(_) | Kind::Remove(_)) => FeatureLevel::LIVE,
+        }
+    }
+
+    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
+        proposal.answer_once(shard, |shard, sender, _| {
+            check_user_name(&sender.author).map_err(Malformed::from)?;
+            if sender.kind == Some(people::Kind::Guest) {
+                return Err(Denial::NeedsAccount.into());
+            }
+            let lists = &mut shard.features.stations;
+            let mut list = lists.copy_of(&User::of(&sender.author));
+            let answer = match &change.kind {
+                Some(Kind::Add(new)) => add(&mut list, &new.stations, lists.count())?,
+                Some(Kind::Edit(changes)) => edit(&mut list, changes)?,
+                Some(Kind::Remove(id)) => remove(&mut list, *id)?,
+                None => return Err(Malformed::Missing("the change of a station").into()),
+            };
+            if list.last_id > 0 {
+                lists.put(list);
+            }
+            Ok(answer)
+        })
+    }
+
+    fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
+        let lists = shard.features.stations.0.values();
+        snapshot.stations = lists.map(|list| SavedStations::clone(list)).collect();
+    }
+
+    fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
+        snapshot.stations.iter().for_each(|list| shard.features.stations.put(list.clone()));
+        Ok(())
+    }
+
+    fn rename_or_forget(shard: &mut Shard, was: &Author, now: &Author) {
+        if now.is_forgotten() {
+            shard.features.stations.0.remove(&User::of(was).to_string());
+        }
+    }
+
+    fn export(shard: &Shard, user: &User) -> Vec<Field> {
+        let stations = shard.stations_of(user).iter().map(|station| {
+            Value::record([
+                ("id", Value::text(format!("station-{}", station.id))),
+                ("name", Value::text(&station.name)),
+                ("url", Value::text(&station.url)),
+                ("homepage", Value::text(&station.homepage)),
+                ("added_unix", Value::Signed(station.added_unix)),
+            ])
+        });
+        vec![("stations", Value::list(stations))]
+    }
+}
+
+impl Shard {
+    /// A person's saved radio stations, oldest first.
+    #[doc(hidden)]
+    pub fn stations_of(&self, user: &User) -> &[SavedStation] {
+        let list = self.features.stations.0.get(&user.to_string());
+        list.map(|list| list.stations.as_slice()).unwrap_or_default()
+    }
+}
+
+impl StationLists {
+    fn copy_of(&self, owner: &User) -> SavedStations {
+        let owner = owner.to_string();
+        let known = self.0.get(&owner).map(|list| SavedStations::clone(list));
+        known.unwrap_or(SavedStations { owner, ..Default::default() })
+    }
+
+    fn put(&mut self, list: SavedStations) {
+        self.0.insert(list.owner.clone(), Arc::new(list));
+    }
+
+    fn count(&self) -> usize {
+        self.0.values().map(|list| list.stations.len().max(1)).sum()
+    }
+}
+
+/// Leaves out the addresses that the list has, so a file can be imported again. `total` counts the stations of all people.
+fn add(list: &mut SavedStations, new: &[SavedStation], total: usize) -> Result<Answer, Rejection> {
+    let mut added = 0;
+    for station in new {
+        check(station)?;
+        if list.stations.iter().any(|known| known.url == station.url) {
+            continue;
+        }
+        if list.stations.len() >= STATIONS_MAX {
+            return Err(Denial::Full("stations of one account", STATIONS_MAX).into());
+        }
+        if total + added >= ALL_STATIONS_MAX {
+            return Err(Denial::Full("stations on this server", ALL_STATIONS_MAX).into());
+        }
+        list.last_id += 1;
+        list.stations.push(SavedStation { id: list.last_id, ..station.clone() });
+        added += 1;
+    }
+    Ok(Answer::of(added as u64))
+}
+
+fn edit(list: &mut SavedStations, changes: &log::StationEdit) -> Result<Answer, Rejection> {
+    let at = position(list, changes.id)?;
+    let old = list.stations[at].clone();
+    let station = SavedStation {
+        name: changes.name.clone().unwrap_or(old.name),
+        url: changes.url.clone().unwrap_or(old.url),
+        homepage: changes.homepage.clone().unwrap_or(old.homepage),
+        ..old
+    };
+    check(&station)?;
+    if let Some(other) =
+        list.stations.iter().find(|it| it.url == station.url && it.id != station.id)
+    {
+        let message = format!("this address is saved as {} already; edit that station", other.name);
+        return Err(Rejection::other(ErrorCode::Invalid, message));
+    }
+    list.stations[at] = station;
+    Ok(Answer::default())
+}
+
+fn remove(list: &mut SavedStations, id: u64) -> Result<Answer, Rejection> {
+    let at = position(list, id)?;
+    list.stations.remove(at);
+    Ok(Answer::default())
+}
+
+fn position(list: &SavedStations, id: u64) -> Result<usize, Rejection> {
+    let message = "you have no such station; `jam station` lists yours";
+    let found = list.stations.iter().position(|station| station.id == id);
+    found.ok_or_else(|| Rejection::other(ErrorCode::ItemUnknown, message))
+}
+
+/// A node parses the address before it proposes the change, and again before it fetches it.
+fn check(station: &SavedStation) -> Result<(), Malformed> {
+    check_text("a station's name", NAME_BYTES_MAX, &station.name)?;
+    check_text("a station's address", URL_BYTES_MAX, &station.url)?;
+    if !station.homepage.is_empty() {
+        check_text("a station's homepage", HOMEPAGE_BYTES_MAX, &station.homepage)?;
+    }
+    Ok(())
+}
