@@ -2,6 +2,7 @@
 
 mod album;
 mod copies;
+mod downloads;
 mod queued;
 mod wildcards;
 mod words;
@@ -21,6 +22,7 @@ use jam_proto::wire::v1::command::Kind;
 use rand::seq::SliceRandom;
 
 use self::album::{Albums, Survey};
+use self::downloads::Downloads;
 use self::queued::{Queued, QueuedTrack};
 pub(super) use self::words::{Meaning, search_advice};
 use super::View;
@@ -127,6 +129,11 @@ async fn add_files(
     target.cluster.extend(options.deadline);
     // Whoever mistyped the room shall hear it before an album is uploaded.
     let albums = Albums::new(files, args, &View::of(&mut target).await?);
+    let mut downloads = Downloads::fetch(&mut plan, files, &target, output).await?;
+    if let Some(failed) = downloads.failed.first_entry().filter(|_| args.dry_run) {
+        return Err(failed.remove());
+    }
+    target.cluster.extend(options.deadline);
     let hosted = hosted::resolve(options, &mut target.cluster, &mut plan, !args.dry_run).await?;
     if args.dry_run {
         return dry_run::show(options, &mut target, &plan, &hosted, output).await;
@@ -146,6 +153,7 @@ async fn add_files(
         preparer: Preparer::default(),
         albums,
         hosted,
+        downloads,
         failed: Vec::new(),
         request: request.text.clone(),
         has_items: false,
@@ -163,6 +171,7 @@ struct Adding<'a> {
     preparer: Preparer,
     albums: Albums,
     hosted: Hosted,
+    downloads: Downloads,
     failed: Vec<Failure>,
     /// For songs of the library, which the session does not record.
     request: String,
@@ -241,6 +250,9 @@ impl Adding<'_> {
     async fn bring<'p>(&mut self, plan: &'p Plan, place: usize) -> Result<Ready<'p>, Failure> {
         let (path, listed) =
             (plan.files[place].as_path(), plan.titles.get(&place).map(String::as_str));
+        if let Some(failure) = self.downloads.failed.remove(&place) {
+            return Err(failure);
+        }
         if let Some(id) = playlist::track_at(path) {
             let uploaded =
                 known(&mut self.target.cluster, id).await?.ok_or_else(|| playlist::gone(path))?;

@@ -139,7 +139,7 @@ impl Preparer {
 
 fn check_file(path: &Path, is_image: bool) -> Result<Steady, Failure> {
     if path.to_str().is_some_and(is_web_address) {
-        let message = "Jam does not download songs; save this one as a file, and add that";
+        let message = "Jam does not download songs here; give an http or https address to `jam add` itself, or save the song as a file";
         return Err(Failure::refused(ErrorCode::UnsupportedSong, message));
     }
     let file = Steady::of(path)?;

@@ -7,8 +7,8 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 
 use super::AddArgs;
 
-const USAGE: &str = "jam add [OPTIONS] [ROOM] <FILE|ID|WORDS>...\n       jam add [OPTIONS] [ROOM] <--find <WORDS>|--item <ID>|--all>";
-const EXAMPLES: &str = "  jam add blue monday\n  jam add --find \"blue monday\"\n  jam add --item song-17 --next\n  jam add --all --shuffle";
+const USAGE: &str = "jam add [OPTIONS] [ROOM] <FILE|URL|ID|WORDS>...\n       jam add [OPTIONS] [ROOM] <--find <WORDS>|--item <ID>|--all>";
+const EXAMPLES: &str = "  jam add https://example.com/song.mp3\n  jam add blue monday\n  jam add --find \"blue monday\"\n  jam add --item song-17 --next\n  jam add --all --shuffle";
 
 #[derive(Debug, Default)]
 pub(crate) struct AddItems {
@@ -57,7 +57,9 @@ impl AddItems {
     pub(super) fn extend(add: Command) -> Command {
         let examples = format!("{}\n{EXAMPLES}", add.get_after_help().cloned().unwrap_or_default());
         ItemFlags::augment_args(add)
-            .about("Add songs to the queue: files, folders and playlists, or from the library")
+            .about(
+                "Add songs to the queue: files, folders, playlists and URLs, or from the library",
+            )
             .override_usage(USAGE)
             .after_help(examples)
             .mut_arg("words", |files| {
