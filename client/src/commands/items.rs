@@ -1,25 +1,38 @@
-//! Queues what `--find`, `--item` or `--all` name. Words may also stand for a decade or an episode, which no search of the library returns.
+//! Queues what `--find`, `--item` or `--all` name. Words may also stand for a decade, an episode or a station, which no search of the library returns.
 
 mod decade_songs;
 
 use futures_util::FutureExt;
+use jam_proto::wire::v1::Station;
+use serde_json::json;
 
 use self::decade_songs::DecadeSongs;
 use super::catalog::Catalog;
 use super::library::room;
 use super::podcasts::Episodes;
+use super::stations;
 use crate::cli::target::Target;
 use crate::cli::{AddItems, Options};
 use crate::error::Failure;
 use crate::print::output::Output;
+use crate::print::text;
 
 /// An exact name in the library wins. Then come a decade, an episode's exact name, any full match, and last a close match.
 pub(super) async fn add(
     options: &Options,
-    target: Target,
+    mut target: Target,
     args: &AddItems,
     output: Output,
 ) -> Result<(), Failure> {
+    if let Some(id) = args.flags.item.iter().find(|id| stations::is_id(id)) {
+        if args.flags.item.len() > 1 {
+            return Err(Failure::Usage(
+                "a station plays in place of the queue; give it alone".into(),
+            ));
+        }
+        let station = stations::best(options, &mut target.cluster, id).boxed_local().await?;
+        return tune_in(options, target, &station, args, output).boxed_local().await;
+    }
     let joined = args.flags.find.join(" ");
     let words = joined.trim();
     if words.is_empty() {
@@ -38,6 +51,32 @@ pub(super) async fn add(
         {
             return episodes.add(target, words, args).boxed_local().await;
         }
+        // A station silences the queue, so only `jam play` finds one by words. Older nodes have none.
+        if args.flags.now
+            && let Ok(found) =
+                stations::matching(options, &mut target.cluster, words).boxed_local().await
+            && let Some(station) = found.first()
+            && (stations::is_named(station, words) || full_match.is_none())
+        {
+            return tune_in(options, target, station, args, output).boxed_local().await;
+        }
     }
     room::add(options, target, args, output).boxed_local().await
+}
+
+async fn tune_in(
+    options: &Options,
+    mut target: Target,
+    station: &Station,
+    args: &AddItems,
+    output: Output,
+) -> Result<(), Failure> {
+    if !args.dry_run {
+        return stations::play(options, &mut target, station, output).await;
+    }
+    output.show(
+        || json!({"id": station.id, "name": station.name}),
+        || format!("would tune in to {}", text::clean(&station.name)),
+    );
+    Ok(())
 }

@@ -1,4 +1,4 @@
-//! `jam search`: the library, and the user's episodes.
+//! `jam search`: the library, and the user's stations and episodes.
 
 use futures_util::FutureExt;
 use jam_proto::wire::v1::{Listing, Row};
@@ -6,9 +6,11 @@ use jam_proto::wire::v1::{Listing, Row};
 use super::catalog::Catalog;
 use super::library::show_pages;
 use super::podcasts::Episodes;
+use super::stations;
 use crate::cli::{Options, SearchArgs};
 use crate::error::Failure;
 use crate::print::output::Output;
+use crate::print::rows;
 
 pub(super) async fn search(
     options: &Options,
@@ -23,24 +25,32 @@ pub(super) async fn search(
         ("all", _) | ("", false) => ("", &["genre", "podcast"]),
         _ => (kind, &[]),
     };
-    let mut episodes = Vec::new();
+    let mut own = Vec::new();
+    if kind == "station" || !types.1.is_empty() {
+        match stations::matching(options, &mut catalog.cluster, &words).boxed_local().await {
+            Ok(found) => own.extend(found.into_iter().map(rows::of_station)),
+            Err(failure) if kind == "station" => return Err(failure),
+            // Older nodes have no stations.
+            Err(_) => {}
+        }
+    }
     if kind == "episode" || !types.1.is_empty() {
         match Episodes::load(options, output).boxed_local().await {
-            Ok(all) => episodes = all.matching(&words),
+            Ok(all) => own.extend(all.matching(&words)),
             Err(failure) if kind == "episode" => return Err(failure),
             // Guests and older nodes have no episodes.
             Err(_) => {}
         }
     }
     let mut library = async |offset: u32, limit: u32| match kind {
-        "episode" => Ok(Listing::default()),
+        "episode" | "station" => Ok(Listing::default()),
         _ => catalog.search_widely(&words, types, offset, limit).await,
     };
-    // Episodes follow the library, unless they match better.
-    let are_first = !episodes.is_empty()
-        && (episodes.iter().any(|row| row.title.to_lowercase() == words.to_lowercase())
+    // Stations and episodes follow the library, unless they match better.
+    let are_first = !own.is_empty()
+        && (own.iter().any(|row| row.title.to_lowercase() == words.to_lowercase())
             || library(0, 1).await?.rows.iter().all(|row| row.close));
-    let (before, after) = episodes.split_at(if are_first { episodes.len() } else { 0 });
+    let (before, after) = own.split_at(if are_first { own.len() } else { 0 });
     let page = async |offset: u32, limit: u32| {
         let found = library(offset.saturating_sub(before.len() as u32), limit).await;
         found.map(|found| merge(before, found, after, offset, limit))

@@ -1,7 +1,7 @@
 //! Songs, albums, artists, genres and playlists, as text and as JSON.
 
 use jam_proto::time::Flicks;
-use jam_proto::wire::v1::Row;
+use jam_proto::wire::v1::{Row, Station};
 use serde_json::Value;
 use unicode_width::UnicodeWidthStr;
 
@@ -22,6 +22,12 @@ pub(crate) fn show(output: Output, rows: &[Row], none: &str) {
     } else {
         output.line(table(rows));
     }
+}
+
+/// A saved station among the results of a search.
+pub(crate) fn of_station(station: Station) -> Row {
+    let Station { id, name: title, added_unix, .. } = station;
+    Row { r#type: "station".to_owned(), id, title, added_unix, ..Row::default() }
 }
 
 /// All fields, as the web API has them.
@@ -47,6 +53,7 @@ fn contents(row: &Row) -> String {
     text::clean(&match (row.r#type.as_str(), row.date.get(..4)) {
         ("song" | "person", _) => row.album.clone(),
         ("episode", _) => format!("episode of {}", row.album),
+        ("station", _) => "radio station".to_owned(),
         ("podcast", _) => format!("podcast, {}", text::count(row.songs as usize, "episode")),
         (_, Some(year)) => format!("{year}, {songs}"),
         _ if row.albums > 0 => format!("{}, {songs}", text::count(row.albums as usize, "album")),
@@ -59,7 +66,7 @@ pub(crate) fn length(row: &Row) -> String {
     match row.state.as_str() {
         "offline" | "missing" | "restricted" => text::clean(&row.state),
         _ if row.r#type == "episode" && row.length_ms == 0 => String::new(),
-        _ if matches!(row.r#type.as_str(), "person" | "podcast") => String::new(),
+        _ if matches!(row.r#type.as_str(), "person" | "podcast" | "station") => String::new(),
         _ => text::clock(Flicks::from_millis(row.length_ms as i64)),
     }
 }

@@ -60,8 +60,8 @@ pub(crate) struct SearchArgs {
     /// Words of a title, an artist, an album or a composer, a genre, or a decade such as 80s
     #[arg(required = true)]
     pub words: Vec<String>,
-    /// Find only this type [default: all, but no genres, podcasts and episodes with --json]
-    #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist", "genre", "playlist", "podcast", "episode", "all"])]
+    /// Find only this type [default: all, but no genres, podcasts, episodes and stations with --json]
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist", "genre", "playlist", "podcast", "episode", "station", "all"])]
     pub kind: Option<String>,
     /// List at most this number of matches
     #[arg(long, value_name = "N", default_value = "20")]

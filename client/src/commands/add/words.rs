@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use jam_proto::playlists::LIKES;
 
 use crate::commands::catalog::is_id;
+use crate::commands::stations;
 use crate::print::text;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +23,10 @@ impl Meaning {
         };
         if words.iter().any(|word| exists(word) || looks_like_path(word)) {
             Self::Files
-        } else if texts(words).iter().all(|word| word == LIKES || is_id(word)) {
+        } else if texts(words)
+            .iter()
+            .all(|word| word == LIKES || is_id(word) || stations::is_id(word))
+        {
             Self::Ids
         } else {
             Self::Search
@@ -74,6 +78,6 @@ mod tests {
         for line in ["AC/DC", "R.E.M.", "Mr. Blue", "blue|hour", "song-3|live", "Vol.100"] {
             assert_eq!(meaning(line), Meaning::Search, "{line}");
         }
-        assert_eq!(meaning("song-3|likes|album-0123456789abcdef"), Meaning::Ids);
+        assert_eq!(meaning("song-3|station-2|likes|album-0123456789abcdef"), Meaning::Ids);
     }
 }

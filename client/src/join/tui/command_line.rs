@@ -96,6 +96,7 @@ fn is_for_screen(verb: &AnyVerb) -> bool {
                 | AnyVerb::Order(_)
                 | AnyVerb::Party(_)
                 | AnyVerb::Radio(_)
+                | AnyVerb::Station(_)
                 | AnyVerb::Catalog(_)
         );
     };

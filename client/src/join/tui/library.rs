@@ -109,7 +109,8 @@ impl Item {
     }
 
     pub fn row(row: Row) -> Self {
-        let name = rows::name(&row) + if row.r#type == "song" { "" } else { "/" };
+        let opens = !matches!(row.r#type.as_str(), "song" | "station");
+        let name = rows::name(&row) + if opens { "/" } else { "" };
         let album = rows::detail(&row);
         Self { name, album, size: rows::length(&row), content: Content::Row(Arc::new(row)) }
     }

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use jam_proto::library::{Group, GroupKind};
 use jam_proto::wire::v1::catalog_client::CatalogClient;
-use jam_proto::wire::v1::{ListRequest, Row, SearchRequest};
+use jam_proto::wire::v1::stations_client::StationsClient;
+use jam_proto::wire::v1::{ListRequest, ListStationsRequest, Row, SearchRequest};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tonic::Status;
@@ -15,6 +16,7 @@ use super::recommended::{MIX, Recommended};
 use crate::error::call_error::CallError;
 use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
+use crate::print::rows;
 
 /// More than a screen shows.
 pub(super) const PAGE_ROWS: usize = 100;
@@ -140,7 +142,7 @@ impl ShelfReader {
                 let (r#type, close) = (String::new(), Some(true));
                 let request =
                     SearchRequest { words, r#type, room, offset, limit, user, also, close };
-                catalog.search(request).await?.into_inner()
+                return search_page(&node, request).await;
             }
             Shelf::Guests(within) => {
                 let (kind, order) =
@@ -164,6 +166,25 @@ impl ShelfReader {
         };
         Ok((listing.total, listing.rows.into_iter().map(Line::Row).collect()))
     }
+}
+
+/// A page of the user's stations that match, followed by the library's matches.
+async fn search_page(node: &NodeClient, request: SearchRequest) -> Result<ShelfPage, Status> {
+    let mut catalog = node.service(CatalogClient::new);
+    let mut saved = node.service(StationsClient::new);
+    let asked = ListStationsRequest { words: request.words.clone(), user: request.user.clone() };
+    let (stations, mut found) = tokio::join!(saved.list(asked), catalog.search(request.clone()));
+    // Older nodes have no stations.
+    let stations = stations.map(|list| list.into_inner().stations).unwrap_or_default();
+    let count = stations.len() as u32;
+    let offset = request.offset;
+    if offset > 0 && count > 0 {
+        found =
+            catalog.search(SearchRequest { offset: offset.saturating_sub(count), ..request }).await;
+    }
+    let found = found?.into_inner();
+    let all = stations.into_iter().skip(offset as usize).map(rows::of_station).chain(found.rows);
+    Ok((count + found.total, all.take(PAGE_ROWS).map(Line::Row).collect()))
 }
 
 /// A page of album artists, or of an artist's own albums. A last line leads to the others, if there are any.
