@@ -1,6 +1,7 @@
 // Screenshots of every view at both sizes, light and dark, with 300 albums. Arguments: a folder, and optionally a pattern of names.
 
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { launch } from './browsers.js';
 import { writeCollection } from './collection.js';
 import { Server } from './server.js';
@@ -21,6 +22,9 @@ try {
   server.claimAndScan();
   for (const title of ['Amber', 'Velvet', 'Paper', 'Salt', 'Neon']) server.jam('like', title);
   await subscribe(server);
+  const stations = ['Night Jazz', 'Deep Dub'].map((name, at) => `#EXTINF:-1,${name}\nhttp://radio.example/${at}\n`);
+  writeFileSync(`${server.dir}/stations.m3u`, stations.join(''));
+  server.jam('station', 'add', `${server.dir}/stations.m3u`);
   const [ann, sam] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
   await ann.logIn(server.url, 'Ann');
   const { rows: songs } = await ann.rpc('Catalog/List', { type: 'song', order: 'random', seed: 3 });
@@ -73,6 +77,7 @@ try {
     podcasts: '/podcasts',
     show: `/podcasts/${shows[0].id}`,
     episode: `/episode/${episodes[0].song.id}`,
+    stations: '/stations',
     search: '/search?q=night',
     queue: `/j/${room}`,
     played: `/j/${room}/played`,

@@ -11,7 +11,7 @@ import { attempt } from '../ui/overlays.js';
 import { lazy } from './lazy.js';
 
 /** The views that have the library's tabs. */
-const LIBRARY_PATHS = /^\/library|^\/(mix|podcasts|downloads)$/;
+const LIBRARY_PATHS = /^\/library|^\/(mix|podcasts|stations|downloads)$/;
 
 export function navigation() {
   const key = () => [currentPath(), queuePath(), visit.code, visit.isJam, nodes.person];

@@ -76,6 +76,7 @@ export async function homeView() {
           {
             '/playlist/likes': 'Liked songs',
             '/podcasts': 'Podcasts',
+            '/stations': 'Stations',
             ...(hasAccount() && { '/people': 'Friends' }),
             '/history': 'History',
             '/stats': 'Statistics',

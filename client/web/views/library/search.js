@@ -2,7 +2,7 @@
 
 import { mayAdd, requesting } from '../../state/adding.js';
 import { setQuery } from '../../state/address.js';
-import { isGuest, nodes, offline } from '../../state/app.js';
+import { isGuest, nodes, offline, rpc } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h, iconButton, link, section, write } from '../../ui/dom.js';
@@ -28,6 +28,8 @@ const TYPES = {
 const REST_MS = 250;
 /** Fewer results than this are followed by the songs of rooms. */
 const FEW = 20;
+/** Stations come before the library's results. */
+const STATIONS_MAX = 5;
 const RETRY_MS = 3_000;
 /** The history entries that have shown a search. */
 const visited = new Set();
@@ -64,7 +66,7 @@ export async function searchView({ signal, query }) {
     for (const filter of filters) [filter.ariaPressed, filter.hidden] = [`${filter.value === type}`, !words];
     // Safari limits how often the address may change.
     if (found.isConnected) setTimeout(() => life === own && !signal.aborted && setQuery({ q: words, type }), REST_MS);
-    const result = await (words ? results(words, type, own.signal) : suggestions()).catch((failure) => ({
+    const result = await (words ? results(words, type, own.signal, search) : suggestions()).catch((failure) => ({
       parts: [failedForNow(failure, own.signal, search)],
       list: null,
     }));
@@ -148,8 +150,8 @@ const onward = () =>
     ? button('Add files from this device', () => document.getElementById('files')?.click(), { glyph: 'upload' })
     : link('/', 'button', 'Home');
 
-/** @param {string} words @param {string} type @param {AbortSignal} signal */
-async function results(words, type, signal) {
+/** @param {string} words @param {string} type @param {AbortSignal} signal @param {() => unknown} again */
+async function results(words, type, signal, again) {
   /** @type {Row[]} */
   let seen = [];
   const also = type ? [] : ['genre', 'podcast'];
@@ -161,7 +163,9 @@ async function results(words, type, signal) {
   };
   /** @param {Row} item @param {number} index */
   const row = (item, index) => itemRow(item, { title: `Search: ${words}`, songs: source, index });
+  const finding = !type && stationList(words, again);
   const list = type === 'room' ? null : await new VirtualList({ signal, source, row }).start();
+  const stations = await finding;
   const rest =
     seen.length < FEW &&
     later(async () => {
@@ -170,11 +174,23 @@ async function results(words, type, signal) {
       return (
         songs ||
         (seen.length === 0 &&
+          !stations &&
           empty('search', `Nothing found for “${words}”`, 'Try fewer or other words.', wish(words), onward())) ||
         (seen.every((row) => row.close) && h('div', 'actions', wish(words)))
       );
     });
-  return { list, parts: [list?.element, rest] };
+  return { list, parts: [stations, list?.element, rest] };
+}
+
+/** The best of the user's stations. Guests have none, and must not wait for their module. @param {string} words @param {() => unknown} again */
+async function stationList(words, again) {
+  if (isGuest() || offline.isOn) return null;
+  // The library's results matter more, and the view of stations reports errors.
+  const found = await rpc('Stations/List', { words }).catch(() => null);
+  if (!found?.stations.length) return null;
+  const { stationRow } = await lazy.stationRows();
+  const rows = found.stations.slice(0, STATIONS_MAX).map((station) => stationRow(station, again));
+  return h('ul', { id: 'found-stations' }, rows);
 }
 
 /** Uploads that are not in the library are known only to their rooms. @param {string} words @param {Row[]} except */
