@@ -39,6 +39,7 @@ mod rooms;
 mod rules;
 mod search;
 mod shell;
+mod stations;
 mod titles;
 mod wait;
 
@@ -139,6 +140,9 @@ async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), 
             reorder::run(&options, verb, output).boxed_local().await
         }
         AnyVerb::Podcast(args) => podcasts::run(&typed.logged_in(), args).boxed_local().await,
+        AnyVerb::Station(args) => {
+            stations::run(&typed.logged_in(), args, output).boxed_local().await
+        }
         AnyVerb::Collection(verb) => {
             Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
         }

@@ -56,6 +56,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Playlist commands", &["playlist", "like", "unlike", "likes", "follow", "unfollow", "import"]),
     ("Recommendation commands", &["similar", "radio", "mix"]),
     ("Podcast commands", &["podcast"]),
+    ("Station commands", &["station"]),
     ("Party commands", &["last-song", "recap", "wishes"]),
     ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),
     (

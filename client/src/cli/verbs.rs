@@ -26,6 +26,7 @@ pub(super) mod radio;
 mod remove_machine;
 pub(super) mod rows;
 mod rules;
+pub(super) mod stations;
 
 use std::path::PathBuf;
 
@@ -291,7 +292,7 @@ pub struct RoomsArgs {
 /// `jam add`
 #[derive(Args, Debug, Clone)]
 pub struct AddArgs {
-    /// Audio files, folders, M3U playlists, ids of the library or, at a terminal, words to search for. A room may come before them
+    /// Audio files or their URLs, folders, M3U playlists, ids of the library or, at a terminal, words to search for. A room may come before them
     #[arg(required = true, value_name = "FILE", value_hint = clap::ValueHint::AnyPath)]
     pub words: Vec<PathBuf>,
     /// Add them right after the current song, not at the end

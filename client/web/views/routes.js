@@ -35,6 +35,7 @@ const VIEWS = new Map(
     lyrics: async () => (await lazy.lyrics()).lyricsView,
     podcasts: async () => (await lazy.shows()).podcastsView,
     episode: async () => (await lazy.episode()).episodeView,
+    stations: async () => (await lazy.stations()).stationsView,
     downloads: async () => (await lazy.offline()).downloadsView,
     inbox: async () => (await lazy.inbox()).inboxView,
     people: async () => (await lazy.friends()).friendsView,

@@ -18,6 +18,7 @@ use jam_features::library::order::fill::FillOrders;
 use jam_features::library::queueing::Queueing;
 use jam_features::library::radio::Recommender;
 use jam_features::library::refill::RefillCursors;
+use jam_features::library::stations::StationService;
 use jam_features::listening::podcasts::PodcastsService;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use tokio::task::JoinSet;
@@ -74,11 +75,15 @@ impl Parts {
             radio: recommender.clone(),
         });
         routes.add_data_export(&export, REQUEST_BYTES_MAX);
+        let fetcher = self.fetcher.clone();
+        let stations = Arc::new(StationService { changes: changes.clone(), fetcher });
+        routes.add_stations(&stations, REQUEST_BYTES_MAX);
         routes.add_http(subsonic::router(subsonic::Services {
             app_passwords,
             catalog,
             playlists,
             sources: Arc::new(SourcesService { changes, sources }),
+            stations,
             queueing: queueing.clone(),
             recommender,
             relay,

@@ -61,6 +61,7 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::SetPosition(it) => to::<Positions>(positions::Change::Set(it)),
         Kind::ResumeEntry(it) => to::<Positions>(positions::Change::Resume(it)),
         Kind::PickSong(it) => to::<Radio>(radio::Change::Pick(it)),
+        Kind::ChangeStations(it) => to::<super::features::stations::StationLists>(it),
         Kind::StoreMixes(it) => to::<Radio>(radio::Change::StoreMixes(it)),
         Kind::SetFeatures(it) => to::<Radio>(radio::Change::SetAudioFeatures(it)),
         Kind::SetRegions(it) => to::<AccountRegions>(it),

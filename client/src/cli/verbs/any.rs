@@ -20,6 +20,7 @@ use super::podcasts::PodcastArgs;
 use super::radio::RadioVerb;
 use super::remove_machine::RemoveMachine;
 use super::rows::OrderVerb;
+use super::stations::StationArgs;
 use super::{Verb, aliases};
 
 #[derive(Subcommand, Debug)]
@@ -80,6 +81,12 @@ pub(crate) enum AnyVerb {
         after_help = "Examples:\n  jam podcast subscribe https://example.com/feed.xml\n  jam podcast add emma.m4b\n  jam podcast episodes\n  jam podcast play emma"
     )]
     Podcast(PodcastArgs),
+    /// Save internet radio stations, and play them in a room
+    #[command(
+        alias = "stations",
+        after_help = "Examples:\n  jam station add https://radio.example/jazz.mp3\n  jam station add stations.pls\n  jam station play jazz"
+    )]
+    Station(StationArgs),
     #[command(flatten)]
     Listening(ListeningVerb),
 }
@@ -185,6 +192,7 @@ impl AnyVerb {
             Self::AddItems(args) => !args.dry_run,
             Self::Order(verb) => !matches!(verb, OrderVerb::ListAll(_)),
             Self::Podcast(args) => args.changes_something(),
+            Self::Station(args) => args.changes_something(),
             Self::Collection(verb) => verb.changes_something(),
             Self::Party(verb) => verb.changes_something(),
             Self::Radio(verb) => verb.changes_something(),

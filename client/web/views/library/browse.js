@@ -30,7 +30,15 @@ const types = () => Object.keys(ORDERS).filter((type) => type !== 'playlist' || 
 export function libraryTabs(current) {
   const labels = Object.fromEntries(types().map((type) => [`/library/${type}s`, `${capital(type)}s`]));
   const tabs = chips(
-    { ...labels, ...(!isGuest() && { '/mix': 'Mixes', '/podcasts': 'Podcasts', '/downloads': 'Downloads' }) },
+    {
+      ...labels,
+      ...(!isGuest() && {
+        '/mix': 'Mixes',
+        '/podcasts': 'Podcasts',
+        '/stations': 'Stations',
+        '/downloads': 'Downloads',
+      }),
+    },
     current,
   );
   // A phone has no room for all of them.

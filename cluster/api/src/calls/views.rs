@@ -1,7 +1,7 @@
 //! The URLs of the web app's views. All of them serve the same public document, whose script reads the path.
 
 /// The first segment of each view's path.
-pub const APP_SECTIONS: [&str; 27] = [
+pub const APP_SECTIONS: [&str; 28] = [
     "account",
     "album",
     "artist",
@@ -26,6 +26,7 @@ pub const APP_SECTIONS: [&str; 27] = [
     "server",
     "similar",
     "song",
+    "stations",
     "stats",
     "tv",
     "wishes",
