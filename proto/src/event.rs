@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::author::Author;
 use crate::ids::{EntryId, Revision, RoomCode, TrackId};
 use crate::level::FeatureLevel;
-use crate::live::{self, Live};
+use crate::live_sound::{Change, Live};
 use crate::loudness::Gain;
 use crate::rules::{MemberChange, Setting};
 use crate::time::{Flicks, SharedTime};
@@ -264,7 +264,7 @@ pub enum EventKind {
     /// Live sound started, ended, was held or resumed. The timeline pauses and resumes with it.
     LiveChanged {
         /// What happened to it.
-        change: live::Change,
+        change: Change,
         /// As it is afterwards, or as it was at its end.
         live: Arc<Live>,
         /// Why it failed. Empty for any other change.

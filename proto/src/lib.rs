@@ -88,6 +88,7 @@ pub mod level;
 pub mod library;
 pub mod limits;
 pub mod live;
+mod live_sound;
 pub mod loudness;
 #[doc(hidden)]
 pub mod op_info;

@@ -48,6 +48,7 @@ use crate::event::{Event, EventKind, Song};
 use crate::ids::{ContentHash, Origin, RoomCode, SessionId, TrackId};
 use crate::level::FeatureLevel;
 use crate::library::Library;
+use crate::live::{Change, Hold};
 use crate::people::{Denial, People};
 use crate::playlists::Playlists;
 use crate::plays::Plays;
@@ -217,6 +218,7 @@ impl Shard {
             &mut applied,
         );
         self.settle_orders(&mut applied, times);
+        self.settle_live(&mut applied, times);
         applied
     }
 
@@ -303,11 +305,14 @@ impl Shard {
         let Some(room) = self.room(&code) else {
             return Ok(Applied::only(Outcome::Nothing));
         };
-        if room.revision().0 != pause.revision || !room.is_playing() {
+        if room.revision().0 != pause.revision || !room.needs_listeners() {
             return Ok(Applied::only(Outcome::Nothing));
         }
         let effective_at = times.effective_in(room);
-        let kind = EventKind::Paused { nobody_listening: true };
+        let kind = match room.current_live() {
+            Some(live) => EventKind::of_live(Change::Held, live.held(Hold::Idle, effective_at)),
+            None => EventKind::Paused { nobody_listening: true },
+        };
         let event = self.append(&code, kind, &Author::default(), times);
         let reply = Reply { revision: event.revision, effective_at, entry: None, rejection: None };
         Ok(Applied { events: vec![(code, vec![event])], ..Applied::only(Outcome::Command(reply)) })

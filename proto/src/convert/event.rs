@@ -8,7 +8,7 @@ use super::{Malformed, check_length, instant, position};
 use crate::author::Author;
 use crate::event::{Entry, Event, EventKind, Repeat, Song};
 use crate::ids::{Revision, RoomCode, TrackId};
-use crate::live::{self, Live};
+use crate::live_sound::{Change, Live};
 use crate::loudness::Gain;
 use crate::rules::{MemberChange, Setting};
 use crate::wire::v1 as wire;
@@ -171,7 +171,7 @@ impl EventKind {
             Kind::OrderChanged(wire::OrderChanged {}) => Self::OrderChanged,
             Kind::VoteWithdrawn(vote) => Self::VoteWithdrawn { entry: named(vote.entry)? },
             Kind::LiveChanged(changed) => Self::LiveChanged {
-                change: live::Change::parse(&changed.change)
+                change: Change::parse(&changed.change)
                     .ok_or(Malformed::Missing("what happened to the live sound"))?,
                 live: Arc::new(Live::from_wire(
                     changed.live.as_deref().ok_or(Malformed::Missing("the live sound"))?,

@@ -191,6 +191,9 @@ impl Shard {
             command => room.judge(self.level, command, user, song, times.effective_in(room)),
         };
         let act = Act { code, by: user, times };
+        if room.is_about_live(&command) {
+            return self.command_live(validated?, act);
+        }
         if self.stored_order(code).is_some()
             && let Some(events) = self.command_order(&command, &validated, act)?
         {

@@ -9,7 +9,7 @@ use log::log_entry::Op;
 
 impl Shard {
     /// Keeps rooms, tracks and accounts, and drops what only the old cluster could vouch for: logins, invites, signing keys,
-    /// sessions, votes to skip, and who held which place. A login or an invite may have been withdrawn since the backup.
+    /// sessions, live sound, votes to skip, and who held which place. A login or an invite may have been withdrawn since the backup.
     ///
     /// The new cluster has had no leader, and no node has its shared time, so its first leader begins a new clock epoch.
     ///
@@ -30,6 +30,7 @@ impl Shard {
         if self.outage().is_some() {
             self.apply_own(Op::EndOutage(log::EndOutage::default()));
         }
+        self.end_all_live();
         if !keeps_logins {
             self.forget_guests();
         }

@@ -1,0 +1,109 @@
+//! What the requests that interrupt a station do to its room's order. They play ahead of all that was waiting, and the song that
+//! was current then returns at its position.
+
+use super::Act;
+use super::entries::Cause;
+use crate::author::Author;
+use crate::event::{Event, EventKind};
+use crate::order::{Order, Row, RowId};
+use crate::shard::Shard;
+use crate::time::Flicks;
+use crate::wire::log::v1::{DeferredSong, Placement};
+
+impl Order {
+    /// Whether the current song was requested with the number `first` or later.
+    pub(in crate::shard::features) fn is_at_request_since(&self, first: u64) -> bool {
+        self.current.as_ref().is_some_and(|row| is_new(row, first))
+    }
+
+    /// Whether a deferred song is current again.
+    pub(in crate::shard::features) fn is_back_at(&self, song: &DeferredSong) -> bool {
+        !self.is_switching() && RowId::parse(&song.row).is_some_and(|id| self.is_current(id))
+    }
+}
+
+/// Picks, repeated songs and the songs of an ended list also get numbers, but nobody has asked for them.
+fn is_new(row: &Row, first: u64) -> bool {
+    matches!(row.id, RowId::Request(number) if number >= first)
+        && !matches!(row.placement, Placement::Pick | Placement::Repeated)
+        && !row.is_from_list
+}
+
+impl Shard {
+    /// Gives a room an order, whose numbers tell later requests from earlier ones.
+    pub(in crate::shard::features) fn ensure_order(&mut self, act: Act<'_>) -> Vec<Event> {
+        let Ok(order) = self.order_for(act) else { return Vec::new() };
+        self.store_order(order, Cause::Upkeep, act)
+    }
+
+    /// Makes the first new request current, if one is ready. The current song goes back to wait, and not into the history.
+    pub(in crate::shard::features) fn defer_for_request(
+        &mut self,
+        first: u64,
+        act: Act<'_>,
+    ) -> Option<(Vec<Event>, Option<DeferredSong>)> {
+        let mut order = self.order_for(act).ok()?;
+        let mut new = order.requests.iter().filter(|row| is_new(row, first)).map(|row| row.id);
+        let request = new.find(|id| order.entries.values().any(|queued| queued == id))?;
+        let room = &self.rooms[act.code];
+        let waiting = room.at(act.times.effective_in(room));
+        let entry = waiting.entry?;
+        // A song of the list would return behind the older requests, so it joins them.
+        if order.requests.iter().any(|row| !is_new(row, first))
+            && let Some(row) = order.current.take_if(|row| row.id.key().is_some())
+        {
+            order.current = Some(order.numbered(Row { is_from_list: true, ..row }));
+        }
+        let deferred = order.current.as_ref().map(|row| DeferredSong {
+            row: row.id.to_string(),
+            position: waiting.position.0,
+            track: entry.track.to_wire(),
+        });
+        order.defer_current();
+        order.begin(request);
+        let removed = EventKind::Removed { entry: entry.id };
+        let events = self.store_order(order, Cause::Skip(removed), act);
+        self.follow_picks(act);
+        Some((events, deferred))
+    }
+
+    /// Moves the new requests ahead of any older ones. Only then do they lose their turns, because they have to be pinned.
+    pub(in crate::shard::features) fn bring_requests_forward(
+        &mut self,
+        first: u64,
+        act: Act<'_>,
+    ) -> Vec<Event> {
+        let Ok(mut order) = self.order_for(act) else { return Vec::new() };
+        if order.requests.is_sorted_by_key(|row| !is_new(row, first)) {
+            return Vec::new();
+        }
+        order.requests.sort_by_key(|row| !is_new(row, first));
+        for row in order.requests.iter_mut().filter(|row| is_new(row, first)) {
+            row.placement = Placement::Pinned;
+        }
+        self.store_order(order, Cause::Edit(None), act)
+    }
+
+    /// Seeks to the position of a deferred song once it is current again. Clears `deferred` then, or if the song has left the order.
+    pub(in crate::shard::features) fn return_to_deferred(
+        &mut self,
+        deferred: &mut Option<DeferredSong>,
+        act: Act<'_>,
+    ) -> Option<Event> {
+        let song = deferred.take()?;
+        let order = self.order_for(act).ok()?;
+        if !order.is_back_at(&song) {
+            let id = RowId::parse(&song.row)?;
+            *deferred = (order.is_current(id) || order.row(id).is_some()).then_some(song);
+            return None;
+        }
+        let room = &self.rooms[act.code];
+        let current = room.at(act.times.effective_in(room));
+        // Another list may have a row with the same key.
+        let entry = current.entry.filter(|entry| entry.track.to_wire() == song.track)?;
+        let position = Flicks(song.position);
+        let sought = EventKind::Sought { entry: entry.id, position };
+        (current.position != position)
+            .then(|| self.append(act.code, sought, &Author::upkeep(), act.times))
+    }
+}
