@@ -72,7 +72,11 @@ impl Applied {
 
     /// A room that never has a listener is paused like one whose listeners have left. A new leader looks at all rooms by itself.
     fn start_idle_times(&self, entry: &AppliedEntry<'_>) {
-        let starts = |it: &Event| matches!(it.kind, EventKind::Played | EventKind::Jumped { .. });
+        let starts = |it: &Event| match &it.kind {
+            // The requests that interrupt a station are no sign of listeners.
+            EventKind::LiveChanged { live, .. } => live.hold.is_none(),
+            kind => matches!(kind, EventKind::Played | EventKind::Jumped { .. }),
+        };
         for (code, events) in entry.events.iter() {
             if events.iter().any(starts) && self.clock.leads_in().is_some() {
                 self.presence.expect_listeners(code, Instant::now());

@@ -17,6 +17,7 @@ mod feeds;
 mod files;
 mod library;
 mod links;
+mod live;
 mod login_methods;
 mod messages;
 pub mod nodes;

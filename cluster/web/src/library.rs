@@ -53,7 +53,7 @@ pub async fn rooms(
                 "name": room.name(),
                 "owner": room.owner().map(Person::from),
                 "personal": room.settings().is_on(Switch::Personal),
-                "playing": room.is_playing() && current.is_some(),
+                "playing": room.is_sounding() && (current.is_some() || room.live().is_some()),
                 "current": current.map(|entry| EntryView::of(shard, room, &entry)),
             })
         });

@@ -16,6 +16,7 @@ use jam_songs::blobs::Blobs;
 use jam_songs::packs::renditions;
 use serde::Serialize;
 
+use super::live::{LiveFailure, LiveView};
 use super::messages::Person;
 
 /// From the last command on. A page plays on by these while it has no node.
@@ -44,6 +45,8 @@ pub struct RoomView {
     stopped: Option<ActionView>,
     requests_closed: bool,
     recap_unix: Option<i64>,
+    live: Option<LiveView>,
+    live_failure: Option<LiveFailure>,
 }
 
 /// What the room plays from. `Order.Show` has its songs.
@@ -182,7 +185,9 @@ impl RoomView {
         // An edit shows at once, though it is heard a moment later.
         let at = now.max(room.last_effective());
         let entries = room.queue_head_at(at, LISTED_MAX);
-        let votes = entries.first().map(|current| room.votes(current.id)).unwrap_or_default();
+        let heard = room.current_live().map(|live| live.stream);
+        let heard = heard.or(entries.first().map(|current| current.id));
+        let votes = heard.map(|entry| room.votes(entry)).unwrap_or_default();
         let members = room.members().into_iter().take(LISTED_MAX);
         Self {
             revision: room.revision().0,
@@ -209,6 +214,8 @@ impl RoomView {
             stopped: room.stopped().map(ActionView::from),
             requests_closed: shard.are_requests_closed(room.code()),
             recap_unix: shard.recap_unix(room.code()),
+            live: room.live().map(LiveView::from),
+            live_failure: shard.live_failure(room.code()).map(LiveFailure::from),
         }
     }
 
@@ -276,7 +283,11 @@ impl You {
             room::may(person, role, &settings, command, room, room.last_effective()).is_ok()
         };
         let judged = commands.iter().map(|(name, command)| (*name, allows(command)));
-        let by_role = [("edit_own", role >= Role::Guest), ("invite", role >= settings.invite)];
+        let by_role = [
+            ("edit_own", role >= Role::Guest),
+            ("invite", role >= settings.invite),
+            ("live", role >= Role::FOR_LIVE),
+        ];
         let may = judged.chain(by_role).filter_map(|(name, may)| may.then_some(name));
         Self { person: person.into(), role: role.as_str(), may: may.collect() }
     }
@@ -297,6 +308,8 @@ struct Listener<'a> {
     device: &'a str,
     state: &'a str,
     bound_ns: Option<i64>,
+    /// Its player is too old for live sound.
+    must_upgrade: bool,
 }
 
 impl<'a> Here<'a> {
@@ -306,6 +319,7 @@ impl<'a> Here<'a> {
             device: &listener.device,
             state: &listener.state,
             bound_ns: listener.offset_error_ns.map(round_up),
+            must_upgrade: jam_proto::live::must_upgrade(listener),
         });
         Self { total: room.total, people: room.people, listeners: listeners.collect() }
     }

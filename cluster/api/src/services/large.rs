@@ -118,7 +118,7 @@ pub fn list(
     let summary = |(code, room): (&RoomCode, &Room)| RoomSummary {
         code: code.as_str().to_owned(),
         name: room.name().to_owned(),
-        playing: room.is_playing(),
+        playing: room.is_sounding(),
         entries: count(room.queue_len_at(now)),
         listeners: count(presence.count(code)),
         expires_in_secs: expiry.expires_in_secs(state, code, now),

@@ -1,0 +1,94 @@
+//! The leader ends live sound whose sender is gone, and returns a room to its station when the requests are over.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_proto::ids::EntryId;
+use jam_proto::live::Kind;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::change_live::Kind as Change;
+use tokio::time::Instant;
+
+use super::relay::{Key, Relay};
+
+/// Well within the time by which the end of an interruption is announced ahead.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const SENDER_TIMEOUT: Duration = Duration::from_secs(15);
+/// A station reconnects meanwhile, and its server may take that long to restart.
+const STATION_TIMEOUT: Duration = Duration::from_secs(60);
+/// After a longer break between two rounds, this node was not leading or not running, and may have missed pushes.
+const BREAK_MAX: Duration = Duration::from_secs(3);
+
+pub struct Watchdog {
+    relay: Arc<Relay>,
+    /// Since when this leader has expected the sender of each stream.
+    expected: BTreeMap<Key, Instant>,
+    last_round: Instant,
+}
+
+impl Watchdog {
+    pub fn new(relay: Arc<Relay>) -> Self {
+        Self { relay, expected: BTreeMap::new(), last_round: Instant::now() }
+    }
+
+    /// The streams whose sender has been silent for too long, each with its end.
+    fn overdue(&mut self, state: &Shard) -> Vec<(Key, Change)> {
+        let now = Instant::now();
+        let mut earlier = std::mem::take(&mut self.expected);
+        if now > self.last_round + BREAK_MAX {
+            earlier.clear();
+        }
+        let mut overdue = Vec::new();
+        for (room, live) in state.live_rooms() {
+            let is_station = live.kind == Kind::Station;
+            if is_station && !room.is_sounding() {
+                continue;
+            }
+            let key = (room.code().clone(), live.stream);
+            let since = earlier.get(&key).copied().unwrap_or(now);
+            let signs = self.relay.signs(&key);
+            let silence = |last: Option<Instant>| {
+                now.saturating_duration_since(since.max(last.unwrap_or(since)))
+            };
+            if is_station && silence(signs.sounded_at) >= STATION_TIMEOUT {
+                let problem = match signs.problem.as_str() {
+                    "" => "the station sent no sound for a minute",
+                    problem => problem,
+                };
+                overdue.push((key.clone(), Change::Failed(problem.to_owned())));
+            } else if !is_station && silence(signs.pushed_at) >= SENDER_TIMEOUT {
+                overdue.push((key.clone(), Change::SenderGone(true)));
+            }
+            self.expected.insert(key, since);
+        }
+        overdue
+    }
+}
+
+impl Job for Watchdog {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL
+    }
+
+    fn clean_up(&mut self) {
+        self.relay.sweep();
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        let state = leader.group.read(Shard::clone);
+        let mut changes = self.overdue(&state);
+        for (room, at) in state.ending_interruptions(leader.clock.now()) {
+            changes.push(((room, EntryId(0)), Change::EndInterruption(at.0)));
+        }
+        self.last_round = Instant::now();
+        let relay = &self.relay;
+        let proposals =
+            changes.iter().map(|((room, stream), kind)| relay.propose(room, *stream, kind.clone()));
+        join_all(Vec::from_iter(proposals)).await;
+    }
+}
