@@ -40,6 +40,7 @@ pub mod impostors;
 pub(crate) mod library;
 pub mod linearizable;
 mod listening;
+pub(crate) mod live_sound;
 pub mod logins;
 mod operations;
 pub mod order;

@@ -14,6 +14,7 @@ mod folder;
 pub mod fuzz;
 mod joined;
 mod listening;
+mod live;
 mod managed;
 pub mod observer;
 mod parts;

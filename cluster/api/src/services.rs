@@ -22,6 +22,7 @@ pub mod large;
 mod level;
 pub mod library;
 mod listeners;
+pub mod live;
 mod locations;
 mod lost;
 mod lyrics;

@@ -10,12 +10,14 @@
 //! | Layer | Job |
 //! | --- | --- |
 //! | `listening` | The speakers of accounts, plays and reports |
+//! | `live` | Live sound, and the relay of its chunks |
 //! | `library` | Music folders, search, and queueing from the catalog |
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
 pub mod library;
 pub mod listening;
+pub mod live;
 
 /// Marks a request that came as JSON, in its extensions.
 #[derive(Clone, Copy, Debug)]

@@ -44,6 +44,7 @@ impl Parts {
             people: joined.people.clone(),
         };
         super::party::open(&changes, routes);
+        let live_relay = self.open_live(&changes, routes, tasks);
         let catalog = open_catalog(&changes, routes, tasks);
         let playlists = self.open_playlists(joined, &changes, routes);
         let sources = self.open_sources(&changes, &joined.blobs, routes, tasks);

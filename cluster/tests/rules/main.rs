@@ -22,6 +22,7 @@ mod declared_calls;
 mod edges;
 mod idle_disk;
 mod idle_rooms;
+mod live;
 mod pages;
 mod polling;
 mod presence;

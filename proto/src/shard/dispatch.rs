@@ -55,6 +55,7 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::KeepEpisode(it) => to::<episodes::Episodes>(episodes::Change::Keep(it)),
         Kind::RemoveEpisodes(it) => to::<episodes::Episodes>(episodes::Change::Remove(it)),
         Kind::SetLoudness(it) => to::<loudness::MeasuredLoudness>(it),
+        Kind::ChangeLive(it) => to::<super::features::live::LiveRooms>(it),
         Kind::SetLyrics(it) => to::<lyrics::Lyrics>(it),
         Kind::ChangeOrder(it) => to::<orders::RoomOrders>(it),
         Kind::OpenSources(it) => to::<guest_access::GuestAccess>(it),

@@ -15,6 +15,7 @@ pub(super) mod episodes;
 pub(super) mod evenings;
 mod export;
 pub(super) mod guest_access;
+pub(super) mod live;
 pub(super) mod loudness;
 pub(super) mod lyrics;
 pub(super) mod orders;
@@ -70,6 +71,7 @@ pub(super) trait Feature {
 /// The state of the features that are not stored in the library, with people or with tracks.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Features {
+    pub live: live::LiveRooms,
     pub orders: orders::RoomOrders,
     pub evenings: evenings::Evenings,
     pub wishes: wishes::WishLists,
@@ -84,6 +86,7 @@ const ALL: &[Hooks] = &[
     Hooks::of::<Radio>(),
     Hooks::of::<RoomLibraries>(),
     Hooks::of::<orders::RoomOrders>(),
+    Hooks::of::<live::LiveRooms>(),
     Hooks::of::<episodes::Episodes>(),
     Hooks::of::<loudness::MeasuredLoudness>(),
     Hooks::of::<lyrics::Lyrics>(),

@@ -10,6 +10,7 @@ mod evenings;
 mod faults;
 mod gains;
 mod jam;
+mod live;
 mod migration;
 mod outages;
 mod people;

@@ -11,6 +11,7 @@ use jam_client::net::session::Session;
 use jam_client::songs::disk::DiskCache;
 use jam_client::songs::quality::QualityLimit;
 use jam_link::{Address, Bearer};
+use jam_proto::ids::EntryId;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::command::Kind;
 use jam_world::World;
@@ -21,7 +22,7 @@ use crate::sim::Time;
 use crate::workload::{Client, Song, WorkloadContext};
 
 /// More than a listener fetches ahead, and longer in all than it plays on.
-const SONGS: u64 = 9;
+pub(super) const SONGS: u64 = 9;
 const SONG_SECS: f64 = 20.0;
 const SONG_RATE: u32 = 8000;
 const CACHE_BYTES: u64 = 64 << 20;
@@ -74,6 +75,7 @@ pub(super) struct Ear {
 
 #[derive(Default)]
 struct Heard {
+    entry: Option<EntryId>,
     place: Option<f64>,
     secs: f64,
     noted_ns: i64,
@@ -87,6 +89,11 @@ impl Ear {
     /// In seconds from the start of the queue. `None`: it is silent.
     pub fn place(&self) -> Option<f64> {
         self.lock().place
+    }
+
+    /// The entry or the live stream that sounds.
+    pub fn entry(&self) -> Option<EntryId> {
+        self.lock().entry
     }
 
     /// For how long it has sounded in all.
@@ -144,6 +151,7 @@ impl Ear {
             heard.secs += passed_secs.min(2.0 * POLL_INTERVAL.as_secs_f64());
         }
         let entry = status.entry.filter(|_| status.state == PlayerState::Playing);
+        heard.entry = entry;
         let position_secs = status.frame as f64 / f64::from(SONG_RATE);
         heard.place = entry.map(|id| (id.0 - 1) as f64 * SONG_SECS + position_secs);
     }

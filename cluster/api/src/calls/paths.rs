@@ -62,6 +62,7 @@ routes! {
     TICKET = read("/web/ticket");
     COVER = read("/web/covers/{cover}");
     SOUND = read("/web/sound/{song}");
+    LIVE_CHUNKS = read("/web/live/{room}/{stream}/{epoch}/{from}/{format}").refused_when_drained();
     CLUSTER_STATUS = read("/web/api/Cluster/Status");
 
     // What the web app changes.

@@ -10,6 +10,7 @@ mod commands;
 mod dropped;
 mod earlier;
 mod entries;
+mod interruptions;
 mod removed;
 mod requests;
 mod songs;

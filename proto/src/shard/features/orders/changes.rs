@@ -267,6 +267,7 @@ impl Shard {
         let room = &self.rooms[act.code];
         let times = act.times.without_lead();
         let heard = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
+        let heard = room.current_live().map(|live| live.stream).or(heard);
         let voted = heard.filter(|entry| room.votes(*entry).voters.contains(act.by));
         let kind = voted.map(|entry| EventKind::VoteWithdrawn { entry });
         Vec::from_iter(kind.map(|kind| self.append(act.code, kind, act.by, times)))
