@@ -4,6 +4,7 @@
 //! open another file or a connection. Never pass uploaded bytes.
 
 mod mp3;
+mod stream;
 
 use std::ffi::OsString;
 use std::fs::File;

@@ -37,11 +37,11 @@ pub(crate) enum FrameKind {
 
 /// A frame's header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Header {
-    rate: u32,
-    channels: u8,
+pub(crate) struct Header {
+    pub(crate) rate: u32,
+    pub(crate) channels: u8,
     /// Bytes, the header included.
-    length: usize,
+    pub(crate) length: usize,
     /// Bytes from the frame's start to a Xing tag.
     xing_at: usize,
 }
@@ -162,14 +162,14 @@ impl<F: Read + Seek> Walk<'_, F> {
     }
 }
 
-fn same(one: Header, other: Header) -> bool {
+pub(crate) fn same(one: Header, other: Header) -> bool {
     one.rate == other.rate && one.channels == other.channels
 }
 
 /// Bytes that a header is told by: ADTS has seven.
-const HEADER_BYTES: usize = 7;
+pub(crate) const HEADER_BYTES: usize = 7;
 
-fn parse(kind: FrameKind, bytes: &[u8]) -> Option<Header> {
+pub(crate) fn parse(kind: FrameKind, bytes: &[u8]) -> Option<Header> {
     match kind {
         FrameKind::Mp3 => parse_mpeg(bytes, Layer::Three),
         FrameKind::Mp2 => parse_mpeg(bytes, Layer::Two),

@@ -63,6 +63,8 @@ mod runs;
 mod sample;
 mod sbr;
 mod segments;
+#[doc(hidden)]
+pub mod stream;
 mod tags;
 mod text;
 mod trailer;

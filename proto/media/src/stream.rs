@@ -1,0 +1,151 @@
+//! Decodes an endless stream, as a radio station sends it: MP3, MP2, AAC in ADTS, or a chain of Ogg streams.
+//!
+//! Unlike a song, a stream may begin within a frame and change its sample rate, and its frames need no exact positions. A packet
+//! that does not decode is left out.
+
+mod chain;
+mod frames;
+
+use std::io::{self, Cursor, Read};
+
+use symphonia::core::codecs::audio::{AudioCodecParameters, AudioDecoder};
+use symphonia::core::packet::Packet;
+
+use crate::codec;
+use crate::downmix::Downmix;
+use chain::Chain;
+use frames::Frames;
+
+/// The bytes of a stream. Reads may block.
+pub type Bytes = Box<dyn Read + Send + Sync>;
+
+/// The length of an Ogg page's header with one segment, and of as much of that segment as names the codec and its channels.
+const HEAD_BYTES: u64 = 38;
+
+/// Why a stream is not decoded any further.
+#[derive(Debug, thiserror::Error)]
+pub enum StreamError {
+    /// No frames of a known kind were found.
+    #[error("it is not an MP3, AAC or Ogg stream")]
+    NotAudio,
+    /// The container is known, but its content is unusable.
+    #[error("its sound can't be decoded")]
+    Undecodable,
+    /// Reading failed.
+    #[error("it could not be read: {0}")]
+    Read(#[from] io::Error),
+}
+
+/// A container in which a stream has a codec that only ffmpeg decodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Foreign {
+    /// HE-AAC, another profile than AAC-LC, or more than two channels.
+    Adts,
+    /// Speex, or Opus with more than two channels.
+    Ogg,
+}
+
+/// A stream whose format is known.
+pub enum Opened {
+    /// Jam decodes it.
+    Decoder(Box<StreamDecoder>),
+    /// It needs ffmpeg. The bytes start with a frame or a page.
+    Foreign(Foreign, Bytes),
+}
+
+/// Finds the stream's format from its bytes. Stations often state a wrong media type.
+///
+/// # Errors
+/// If the format is unknown, or reading fails.
+pub fn open(mut bytes: Bytes) -> Result<Opened, StreamError> {
+    let mut head = Vec::new();
+    bytes.by_ref().take(HEAD_BYTES).read_to_end(&mut head)?;
+    let is_ogg = head.starts_with(b"OggS\0");
+    let has_decoder = chain::has_decoder(&head);
+    let bytes: Bytes = Box::new(Cursor::new(head).chain(bytes));
+    let packets = if is_ogg {
+        if !has_decoder {
+            return Ok(Opened::Foreign(Foreign::Ogg, bytes));
+        }
+        Packets::Chain(Box::new(Chain::open(bytes)?))
+    } else {
+        let frames = Frames::open(bytes)?;
+        if frames.is_foreign() {
+            return Ok(Opened::Foreign(Foreign::Adts, frames.into_bytes()));
+        }
+        Packets::Frames(frames)
+    };
+    let decoder = StreamDecoder { packets, codec: None, title: None, samples: Vec::new() };
+    Ok(Opened::Decoder(Box::new(decoder)))
+}
+
+/// Turns a stream into stereo samples.
+pub struct StreamDecoder {
+    packets: Packets,
+    codec: Option<Codec>,
+    title: Option<String>,
+    samples: Vec<f32>,
+}
+
+enum Packets {
+    Chain(Box<Chain>),
+    Frames(Frames),
+}
+
+/// What a container yields.
+enum Item {
+    /// The following packets need a new decoder.
+    Format {
+        params: Box<AudioCodecParameters>,
+        title: Option<String>,
+    },
+    Packet(Packet),
+    End,
+}
+
+struct Codec {
+    decoder: Box<dyn AudioDecoder>,
+    gain: f32,
+}
+
+impl StreamDecoder {
+    /// Replaces `stereo` with the next packet's interleaved samples, and returns their rate. `None` is the end.
+    ///
+    /// # Errors
+    /// If the stream turns into something else, or reading fails.
+    pub fn read(&mut self, stereo: &mut Vec<f32>) -> Result<Option<u32>, StreamError> {
+        stereo.clear();
+        loop {
+            let item = match &mut self.packets {
+                Packets::Chain(chain) => chain.read()?,
+                Packets::Frames(frames) => frames.read()?,
+            };
+            match item {
+                Item::End => return Ok(None),
+                Item::Format { params, title } => {
+                    let decoder = codec::decoder(&params).map_err(|_| StreamError::Undecodable)?;
+                    self.codec = Some(Codec { decoder, gain: codec::gain(&params) });
+                    self.title = title;
+                }
+                Item::Packet(packet) => {
+                    if let Some(rate) = self.decode(&packet, stereo) {
+                        return Ok(Some(rate));
+                    }
+                }
+            }
+        }
+    }
+
+    /// The title of an Ogg stream that has begun since the last call. It is empty if that stream has none.
+    pub fn take_title(&mut self) -> Option<String> {
+        self.title.take()
+    }
+
+    fn decode(&mut self, packet: &Packet, stereo: &mut Vec<f32>) -> Option<u32> {
+        let codec = self.codec.as_mut()?;
+        let sound = codec.decoder.decode(packet).ok().filter(|sound| sound.frames() > 0)?;
+        sound.copy_to_vec_interleaved(&mut self.samples);
+        Downmix::new(sound.spec().channels(), codec.gain).mix(&self.samples, stereo);
+        Some(sound.spec().rate())
+    }
+}

@@ -1,0 +1,84 @@
+//! Reads a chain of Ogg streams (RFC 3533, 4). A station starts a new link, with its own headers and tags, for each song.
+
+use std::io::ErrorKind;
+
+use symphonia::core::errors::Error;
+use symphonia::core::formats::{FormatOptions, FormatReader, TrackType};
+use symphonia::core::io::{MediaSourceStream, MediaSourceStreamOptions, ReadOnlySource};
+use symphonia::core::units::Duration;
+use symphonia::default::formats::OggReader;
+
+use super::{Bytes, Item, StreamError};
+use crate::tags;
+
+/// A Vorbis decoder is costly to set up, so each link must be paid for with this many packets, about a second of sound.
+const LINK_PACKETS: u32 = 50;
+/// This many short links may follow each other.
+const SHORT_LINKS_MAX: u32 = 16;
+
+pub(super) struct Chain {
+    reader: OggReader<'static>,
+    /// The audio track of the current link. `None` until its format is reported.
+    track: Option<u32>,
+    credit_packets: u32,
+}
+
+/// Whether Jam decodes the codec that a stream's first page names.
+pub(super) fn has_decoder(page: &[u8]) -> bool {
+    let packet = page.get(28..).unwrap_or_default();
+    let is_stereo_opus = packet.starts_with(b"OpusHead") && matches!(packet.get(9), Some(1 | 2));
+    is_stereo_opus || packet.starts_with(b"\x01vorbis") || packet.starts_with(b"\x7fFLAC")
+}
+
+impl Chain {
+    pub(super) fn open(bytes: Bytes) -> Result<Self, StreamError> {
+        let source = Box::new(ReadOnlySource::new(bytes));
+        let stream = MediaSourceStream::new(source, MediaSourceStreamOptions::default());
+        let reader = OggReader::try_new(stream, FormatOptions::default()).map_err(failed)?;
+        Ok(Self { reader, track: None, credit_packets: LINK_PACKETS * SHORT_LINKS_MAX })
+    }
+
+    pub(super) fn read(&mut self) -> Result<Item, StreamError> {
+        let Some(track) = self.track else { return self.start_link() };
+        loop {
+            match self.reader.next_packet() {
+                Ok(Some(mut packet)) if packet.track_id == track => {
+                    self.credit_packets =
+                        (self.credit_packets + 1).min(LINK_PACKETS * SHORT_LINKS_MAX);
+                    // Trimming follows the granule positions, which a listener that joins late can't rely on.
+                    packet.trim_start = Duration::ZERO;
+                    packet.trim_end = Duration::ZERO;
+                    return Ok(Item::Packet(packet));
+                }
+                Ok(Some(_)) => {}
+                Ok(None) => return Ok(Item::End),
+                Err(Error::ResetRequired) => return self.start_link(),
+                Err(Error::IoError(error)) if error.kind() == ErrorKind::UnexpectedEof => {
+                    return Ok(Item::End);
+                }
+                Err(error) => return Err(failed(error)),
+            }
+        }
+    }
+
+    fn start_link(&mut self) -> Result<Item, StreamError> {
+        self.credit_packets =
+            self.credit_packets.checked_sub(LINK_PACKETS).ok_or(StreamError::Undecodable)?;
+        let track = self.reader.default_track(TrackType::Audio).ok_or(StreamError::Undecodable)?;
+        let params = track.codec_params.as_ref().and_then(|params| params.audio());
+        let params = Box::new(params.ok_or(StreamError::Undecodable)?.clone());
+        self.track = Some(track.id);
+        // The reader also keeps the tags of the link before.
+        self.reader.metadata().skip_to_latest();
+        let (tags, ..) = tags::read(&mut self.reader, &[]);
+        let names: Vec<String> = tags.artist.into_iter().chain(tags.title).collect();
+        Ok(Item::Format { params, title: Some(names.join(" - ")) })
+    }
+}
+
+fn failed(error: Error) -> StreamError {
+    match error {
+        Error::IoError(error) => StreamError::Read(error),
+        _ => StreamError::Undecodable,
+    }
+}

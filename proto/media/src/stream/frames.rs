@@ -1,0 +1,169 @@
+//! Finds the frames of an MP3, MP2 or ADTS stream.
+//!
+//! Icecast starts a listener at any byte, and a station's advertisements may have another sample rate. Symphonia's readers keep
+//! the format of the first header that they find, which in ADTS may be chance.
+
+use std::io::{self, Cursor, Read};
+
+use symphonia::core::audio::layouts::{CHANNEL_LAYOUT_MONO, CHANNEL_LAYOUT_STEREO};
+use symphonia::core::codecs::audio::AudioCodecParameters;
+use symphonia::core::codecs::audio::well_known::{CODEC_ID_AAC, CODEC_ID_MP2, CODEC_ID_MP3};
+use symphonia::core::packet::Packet;
+use symphonia::core::units::{Duration, Timestamp};
+
+use super::{Bytes, Item, StreamError};
+use crate::frame_headers::{FrameKind, HEADER_BYTES, Header, parse, same};
+use crate::sbr;
+
+/// So many like frames in a row are no chance, and are enough to tell HE-AAC.
+const RUN_FRAMES: usize = 10;
+/// Bytes between two runs. This allows for an ID3 tag with a cover.
+const JUNK_BYTES_MAX: usize = 1 << 20;
+const READ_BYTES: usize = 4096;
+
+pub(super) struct Frames {
+    bytes: Bytes,
+    buffer: Vec<u8>,
+    /// Where the next frame starts in `buffer`.
+    at: usize,
+    run: Run,
+    /// Whether the format of `run` is still to be reported.
+    is_new: bool,
+}
+
+/// Frames of one format that follow each other without a gap.
+#[derive(Clone, Copy)]
+struct Run {
+    kind: FrameKind,
+    first: Option<Header>,
+}
+
+impl Frames {
+    /// Skips to the first run.
+    pub(super) fn open(bytes: Bytes) -> Result<Self, StreamError> {
+        let run = Run { kind: FrameKind::Mp3, first: None };
+        let mut frames = Self { bytes, buffer: Vec::new(), at: 0, run, is_new: true };
+        if frames.find_run()? { Ok(frames) } else { Err(StreamError::NotAudio) }
+    }
+
+    /// Whether the run that was just found is AAC that Jam would decode wrongly, or not at all.
+    pub(super) fn is_foreign(&self) -> bool {
+        if self.run.kind != FrameKind::Adts {
+            return false;
+        }
+        let mut watch = sbr::Watch::default();
+        let mut rest = &self.buffer[self.at..];
+        for _ in 0..RUN_FRAMES {
+            let Some(header) = parse(FrameKind::Adts, rest) else { break };
+            let (frame, after) = rest.split_at(header.length);
+            // ISO 14496-3, 1.A.2.2.
+            let is_low_complexity = frame[2] >> 6 == 1;
+            let has_one_block = frame[6] & 3 == 0;
+            if !is_low_complexity || !has_one_block || !matches!(header.channels, 1 | 2) {
+                return true;
+            }
+            watch.see(adts_payload(frame));
+            rest = after;
+        }
+        watch.found()
+    }
+
+    /// The stream from the next frame on.
+    pub(super) fn into_bytes(mut self) -> Bytes {
+        let rest = self.buffer.split_off(self.at);
+        Box::new(Cursor::new(rest).chain(self.bytes))
+    }
+
+    pub(super) fn read(&mut self) -> Result<Item, StreamError> {
+        loop {
+            let Some(header) = self.frame_at(0, self.run)? else {
+                if self.find_run()? {
+                    continue;
+                }
+                return Ok(Item::End);
+            };
+            if std::mem::take(&mut self.is_new) {
+                let params = Box::new(params(self.run.kind, header));
+                return Ok(Item::Format { params, title: None });
+            }
+            let frame = &self.buffer[self.at..][..header.length];
+            let data = if self.run.kind == FrameKind::Adts { adts_payload(frame) } else { frame };
+            let packet = Packet::new(0, Timestamp::ZERO, Duration::ZERO, data);
+            self.at += header.length;
+            return Ok(Item::Packet(packet));
+        }
+    }
+
+    /// Skips to the next run. Returns `false` if the stream ends first.
+    fn find_run(&mut self) -> Result<bool, StreamError> {
+        for _ in 0..JUNK_BYTES_MAX {
+            if !self.fill(HEADER_BYTES)? {
+                return Ok(false);
+            }
+            for kind in [FrameKind::Mp3, FrameKind::Adts, FrameKind::Mp2] {
+                if let Some(run) = self.run_here(kind)? {
+                    self.run = run;
+                    self.is_new = true;
+                    return Ok(true);
+                }
+            }
+            self.at += 1;
+        }
+        Err(StreamError::NotAudio)
+    }
+
+    fn run_here(&mut self, kind: FrameKind) -> io::Result<Option<Run>> {
+        let mut run = Run { kind, first: None };
+        let mut offset = 0;
+        for _ in 0..RUN_FRAMES {
+            let Some(header) = self.frame_at(offset, run)? else { return Ok(None) };
+            run.first = run.first.or(Some(header));
+            offset += header.length;
+        }
+        Ok(Some(run))
+    }
+
+    /// The header of a whole frame at `offset` from the current position, if it belongs to `run`.
+    fn frame_at(&mut self, offset: usize, run: Run) -> io::Result<Option<Header>> {
+        if !self.fill(offset + HEADER_BYTES)? {
+            return Ok(None);
+        }
+        let header = parse(run.kind, &self.buffer[self.at + offset..]);
+        match header.filter(|header| run.first.is_none_or(|first| same(first, *header))) {
+            Some(header) if self.fill(offset + header.length)? => Ok(Some(header)),
+            _ => Ok(None),
+        }
+    }
+
+    /// Reads until `length` bytes follow the current position. Returns `false` if the stream ends first.
+    fn fill(&mut self, length: usize) -> io::Result<bool> {
+        while self.buffer.len() - self.at < length {
+            let mut block = [0; READ_BYTES];
+            let count = self.bytes.read(&mut block)?;
+            if count == 0 {
+                return Ok(false);
+            }
+            self.buffer.drain(..self.at);
+            self.at = 0;
+            self.buffer.extend_from_slice(&block[..count]);
+        }
+        Ok(true)
+    }
+}
+
+fn adts_payload(frame: &[u8]) -> &[u8] {
+    let checksum_bytes = if frame[1] & 1 == 0 { 2 } else { 0 };
+    frame.get(HEADER_BYTES + checksum_bytes..).unwrap_or_default()
+}
+
+fn params(kind: FrameKind, header: Header) -> AudioCodecParameters {
+    let codec = match kind {
+        FrameKind::Mp3 => CODEC_ID_MP3,
+        FrameKind::Mp2 => CODEC_ID_MP2,
+        FrameKind::Adts => CODEC_ID_AAC,
+    };
+    let channels = if header.channels == 1 { CHANNEL_LAYOUT_MONO } else { CHANNEL_LAYOUT_STEREO };
+    let mut params = AudioCodecParameters::new();
+    params.for_codec(codec).with_sample_rate(header.rate).with_channels(channels);
+    params
+}
