@@ -1,0 +1,47 @@
+//! Encodes chunks as Opus.
+//!
+//! The encoder's look-ahead puts all sound 6.5 ms later in the chunks. That is part of the delay, and the same for every player,
+//! so players trim nothing.
+
+use jam_proto::live::chunk::{BYTES_MAX, PACKET_FRAMES, PACKETS};
+use jam_proto::wire::v1::LiveChunk;
+use opusic_c::{Application, Bitrate, Channels, SampleRate, Signal};
+
+use crate::error::EncodeError;
+use crate::sender::Sound;
+
+/// Transparent for most music, and half of what nodes accept.
+const BITS_PER_SECOND: u32 = 160_000;
+
+/// The encoder of one stream.
+pub struct Encoder(opusic_c::Encoder);
+
+impl Encoder {
+    /// At the start of a stream.
+    ///
+    /// # Errors
+    /// If libopus fails.
+    pub fn new() -> Result<Self, EncodeError> {
+        let mut encoder =
+            opusic_c::Encoder::new(Channels::Stereo, SampleRate::Hz48000, Application::Audio)?;
+        encoder.set_bitrate(Bitrate::Value(BITS_PER_SECOND))?;
+        encoder.set_signal(Signal::Music)?;
+        Ok(Self(encoder))
+    }
+
+    /// Takes several milliseconds.
+    ///
+    /// # Errors
+    /// If libopus fails.
+    pub fn encode(&mut self, sound: &Sound) -> Result<LiveChunk, EncodeError> {
+        let mut packets = Vec::with_capacity(PACKETS);
+        for samples in sound.samples.chunks_exact(2 * PACKET_FRAMES) {
+            // libopus stays within the buffer, so the chunk stays within its limit.
+            let mut packet = [0; BYTES_MAX / PACKETS];
+            let length = self.0.encode_float_to_slice(samples, &mut packet)?;
+            packets.push(packet[..length].to_vec());
+        }
+        let title = sound.title.clone();
+        Ok(LiveChunk { epoch: sound.epoch, number: sound.number, packets, title })
+    }
+}

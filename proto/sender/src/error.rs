@@ -1,0 +1,44 @@
+//! Why live sound can't be sent.
+
+use std::io;
+
+use jam_media::stream::StreamError;
+
+/// Why a source is not read any further.
+#[derive(Debug, thiserror::Error)]
+pub enum SourceError {
+    /// Raw samples, of which nobody has stated the format.
+    #[error(
+        "the sound has no WAV header; state its format, such as `--format 44100:16:2`, or convert it with `ffmpeg -i SOURCE -f wav -`"
+    )]
+    NoHeader,
+    /// A WAV header that is damaged, or describes other samples than [`Format`](crate::Format) can.
+    #[error("the WAV header {0}; convert the sound with `ffmpeg -i SOURCE -ac 2 -f wav -`")]
+    Header(&'static str),
+    /// A sample rate outside the limits.
+    #[error("its sample rate of {0} Hz is not between 8000 and 384000 Hz")]
+    Rate(u32),
+    /// A station's stream is unusable.
+    #[error(transparent)]
+    Stream(#[from] StreamError),
+    /// A station's codec needs ffmpeg, which is not installed.
+    #[error("its codec needs ffmpeg; install that on every node")]
+    NeedsFfmpeg,
+    /// Reading failed.
+    #[error("the sound could not be read: {0}")]
+    Read(#[from] io::Error),
+    /// The sender is gone, or has another source.
+    #[error("the sound is no longer wanted")]
+    Closed,
+}
+
+/// A failure of libopus. No sound can cause one.
+#[derive(Debug, thiserror::Error)]
+#[error("libopus can't encode the sound: {0}")]
+pub struct EncodeError(&'static str);
+
+impl From<opusic_c::ErrorCode> for EncodeError {
+    fn from(code: opusic_c::ErrorCode) -> Self {
+        Self(code.message())
+    }
+}

@@ -1,0 +1,146 @@
+//! The queue between a source and its sender, and the source's end of it.
+
+use std::collections::VecDeque;
+use std::ops::RangeInclusive;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+
+use jam_proto::live::chunk::{FRAMES, SAMPLE_RATE, clean_text};
+
+use crate::error::SourceError;
+use crate::pacing::{FULL_FRAMES, Pacing};
+use crate::resample::Resampler;
+
+/// The sample rates that a source may have.
+pub(crate) const RATES: RangeInclusive<u32> = 8_000..=384_000;
+/// The most that is queued at once, so that the queue overshoots by little.
+const PIECE_FRAMES: usize = 1024;
+/// A source that can't wait may queue this much. A sender that is further behind has missed its chunks anyway.
+const BACKLOG_FRAMES_MAX: usize = 10 * FRAMES;
+
+pub(crate) struct Queue {
+    state: Mutex<State>,
+    /// Signals that there is room, or that a feed was closed.
+    pub(crate) changed: Condvar,
+}
+
+pub(crate) struct State {
+    /// Interleaved stereo at the rate of chunks.
+    pub samples: VecDeque<f32>,
+    pub pacing: Pacing,
+    pub title: String,
+    /// The only feed that may write.
+    pub feed: u64,
+    pub written_frames: u64,
+    pub has_ended: bool,
+}
+
+impl Queue {
+    pub(crate) fn new(pacing: Pacing) -> Self {
+        let state = State {
+            samples: VecDeque::new(),
+            pacing,
+            title: String::new(),
+            feed: 0,
+            written_frames: 0,
+            has_ended: false,
+        };
+        Self { state: Mutex::new(state), changed: Condvar::new() }
+    }
+
+    pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    pub(crate) fn frames(&self) -> usize {
+        self.samples.len() / 2
+    }
+
+    pub(crate) fn keep_newest(&mut self, frames: usize) {
+        let excess = self.samples.len().saturating_sub(2 * frames);
+        self.samples.drain(..excess);
+    }
+}
+
+/// Where a source writes its sound.
+pub struct Feed {
+    queue: Arc<Queue>,
+    id: u64,
+    resampler: Option<Resampler>,
+}
+
+impl Feed {
+    pub(crate) fn new(queue: Arc<Queue>, id: u64) -> Self {
+        Self { queue, id, resampler: None }
+    }
+
+    /// Queues interleaved stereo, and blocks while the queue is full.
+    ///
+    /// # Errors
+    /// If the rate is outside the limits, or the feed is closed.
+    pub fn write(&mut self, rate: u32, stereo: &[f32]) -> Result<(), SourceError> {
+        for piece in stereo.chunks(2 * PIECE_FRAMES) {
+            let must_wait =
+                |state: &mut State| state.feed == self.id && state.frames() >= FULL_FRAMES;
+            drop(self.queue.changed.wait_while(self.queue.lock(), must_wait));
+            self.offer(rate, piece)?;
+        }
+        Ok(())
+    }
+
+    /// As [`Self::write`], for a source that can't wait. The oldest sound gives way.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn offer(&mut self, rate: u32, stereo: &[f32]) -> Result<(), SourceError> {
+        if !RATES.contains(&rate) {
+            return Err(SourceError::Rate(rate));
+        }
+        let speed = self.state()?.pacing.speed();
+        self.resampler.take_if(|resampler| resampler.in_rate() != rate);
+        let resampler = self.resampler.get_or_insert_with(|| Resampler::new(rate, SAMPLE_RATE));
+        let mut resampled = Vec::new();
+        resampler.run(stereo, speed, &mut resampled);
+
+        let mut state = self.state()?;
+        state.written_frames += resampled.len() as u64 / 2;
+        state.samples.extend(resampled);
+        state.keep_newest(BACKLOG_FRAMES_MAX);
+        Ok(())
+    }
+
+    /// Ends the sound.
+    ///
+    /// # Errors
+    /// If the feed is closed.
+    pub fn finish(mut self) -> Result<(), SourceError> {
+        if let Some(rate) = self.resampler.as_ref().map(Resampler::in_rate) {
+            // 20 ms of silence push the last frames through the resampler and the encoder.
+            self.write(rate, &vec![0.0; 2 * (rate as usize / 50)])?;
+        }
+        self.state()?.has_ended = true;
+        Ok(())
+    }
+
+    /// Sets the title of the following chunks, as plain text within the limit.
+    pub(crate) fn set_title(&self, title: &str) {
+        let title = clean_text(&jam_media::clean(title));
+        if let Ok(mut state) = self.state() {
+            state.title = title;
+        }
+    }
+
+    /// Another handle, for titles from another thread.
+    pub(crate) fn for_titles(&self) -> Self {
+        Self::new(self.queue.clone(), self.id)
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.state().is_err()
+    }
+
+    fn state(&self) -> Result<MutexGuard<'_, State>, SourceError> {
+        Some(self.queue.lock()).filter(|state| state.feed == self.id).ok_or(SourceError::Closed)
+    }
+}

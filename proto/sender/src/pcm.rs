@@ -1,0 +1,233 @@
+//! Reads uncompressed sound from a pipe: WAV, or raw samples of a stated [`Format`].
+//!
+//! A pipe has no boundaries between its writers. A WAV header is therefore recognised at any byte, so that files which follow each
+//! other play without noise. A WAV library would not do, because it needs one header with a true length.
+
+use std::io::{ErrorKind, Read};
+use std::str::FromStr;
+
+use crate::error::SourceError;
+use crate::feed::{Feed, RATES};
+
+/// How a WAV file starts. A `?` is any byte.
+const SIGNATURE: &[u8; 12] = b"RIFF????WAVE";
+/// This allows for tags with a cover.
+const HEADER_BYTES_MAX: usize = 1 << 20;
+/// Programs that write to a pipe don't know the length. They state 0, or about 2 or 4 GiB.
+const STATED_BYTES_MAX: u32 = 0x7fff_0000;
+const READ_BYTES: usize = 4096;
+
+/// The layout of interleaved little-endian samples. As text it is `RATE:BITS:CHANNELS`, as in Snapcast.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Format {
+    rate: u32,
+    sample: Sample,
+    channels: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Sample {
+    U8,
+    I16,
+    I24,
+    I32,
+    F32,
+}
+
+impl FromStr for Format {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let parts: Vec<&str> = text.split(':').collect();
+        let [rate, bits, channels] = parts[..] else {
+            return Err("write RATE:BITS:CHANNELS, such as 44100:16:2");
+        };
+        let rate = rate.parse::<u32>().ok().filter(|rate| RATES.contains(rate));
+        let rate = rate.ok_or("the rate must be between 8000 and 384000")?;
+        let sample = match bits {
+            "16" => Sample::I16,
+            "24" => Sample::I24,
+            "32" => Sample::I32,
+            "f32" => Sample::F32,
+            _ => return Err("the bits must be 16, 24, 32 or f32"),
+        };
+        let channels = channels.parse::<usize>().ok().filter(|count| matches!(count, 1 | 2));
+        let channels = channels.ok_or("there must be 1 or 2 channels")?;
+        Ok(Self { rate, sample, channels })
+    }
+}
+
+impl Format {
+    /// From the body of a `fmt ` chunk.
+    fn of_wav(body: &[u8]) -> Result<Self, SourceError> {
+        const EXTENSIBLE: u16 = 0xfffe;
+        let half = |at: usize| match body.get(at..at + 2) {
+            Some(&[low, high]) => Ok(u16::from_le_bytes([low, high])),
+            _ => Err(SourceError::Header("is damaged")),
+        };
+        let encoding = if half(0)? == EXTENSIBLE { half(24)? } else { half(0)? };
+        let sample = match (encoding, half(14)?) {
+            (1, 8) => Sample::U8,
+            (1, 16) => Sample::I16,
+            (1, 24) => Sample::I24,
+            (1, 32) => Sample::I32,
+            (3, 32) => Sample::F32,
+            _ => return Err(SourceError::Header("states a kind of samples that Jam can't read")),
+        };
+        let channels = usize::from(half(2)?);
+        if !matches!(channels, 1 | 2) {
+            return Err(SourceError::Header("states neither mono nor stereo"));
+        }
+        let rate = u32::from(half(4)?) | (u32::from(half(6)?) << 16);
+        if !RATES.contains(&rate) {
+            return Err(SourceError::Rate(rate));
+        }
+        let format = Self { rate, sample, channels };
+        if usize::from(half(12)?) != format.frame_bytes() {
+            return Err(SourceError::Header("states padded samples"));
+        }
+        Ok(format)
+    }
+
+    fn frame_bytes(self) -> usize {
+        self.channels * self.sample.bytes()
+    }
+
+    fn to_stereo(self, frames: &[u8]) -> Vec<f32> {
+        let width = self.sample.bytes();
+        let sides = |frame: &[u8]| {
+            [self.sample.value(&frame[..width]), self.sample.value(&frame[frame.len() - width..])]
+        };
+        frames.chunks_exact(self.frame_bytes()).flat_map(sides).collect()
+    }
+}
+
+impl Sample {
+    fn bytes(self) -> usize {
+        match self {
+            Self::U8 => 1,
+            Self::I16 => 2,
+            Self::I24 => 3,
+            Self::I32 | Self::F32 => 4,
+        }
+    }
+
+    fn value(self, bytes: &[u8]) -> f32 {
+        let mut word = [0; 4];
+        word[4 - bytes.len()..].copy_from_slice(bytes);
+        match self {
+            Self::F32 => f32::from_le_bytes(word),
+            Self::U8 => f32::from(word[3]) / 128.0 - 1.0,
+            _ => i32::from_le_bytes(word) as f32 / 2_147_483_648.0,
+        }
+    }
+}
+
+/// Interleaved stereo at a sample rate.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Block {
+    /// Frames per second.
+    pub rate: u32,
+    /// The samples.
+    pub stereo: Vec<f32>,
+}
+
+/// Parses a pipe's bytes in pieces of any size.
+pub struct Pcm {
+    pending: Vec<u8>,
+    format: Option<Format>,
+    /// The bytes of sound that the header still promises, if it states a length. Tags may follow them.
+    left: Option<usize>,
+}
+
+impl Pcm {
+    /// `raw` is the format of the samples before the first WAV header.
+    pub fn new(raw: Option<Format>) -> Self {
+        Self { pending: Vec::new(), format: raw, left: None }
+    }
+
+    /// Writes everything up to the reader's end to `feed`.
+    ///
+    /// # Errors
+    /// As [`Self::push`] and [`Feed::write`], or if reading fails.
+    pub fn copy(mut self, mut reader: impl Read, feed: &mut Feed) -> Result<(), SourceError> {
+        let mut bytes = [0; READ_BYTES];
+        loop {
+            match reader.read(&mut bytes) {
+                Ok(0) => return Ok(()),
+                Ok(count) => self.write(&bytes[..count], feed)?,
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+
+    pub(crate) fn write(&mut self, bytes: &[u8], feed: &mut Feed) -> Result<(), SourceError> {
+        self.push(bytes)?.iter().try_for_each(|block| feed.write(block.rate, &block.stereo))
+    }
+
+    /// Returns the sound that these bytes complete.
+    ///
+    /// # Errors
+    /// If the format is unknown, or a header is unusable.
+    pub fn push(&mut self, bytes: &[u8]) -> Result<Vec<Block>, SourceError> {
+        self.pending.extend_from_slice(bytes);
+        let mut blocks = Vec::new();
+        loop {
+            let next = (0..self.pending.len()).find(|at| may_be_header(&self.pending[*at..]));
+            let sound_bytes = next.unwrap_or(self.pending.len());
+            let is_header = self.pending.len() - sound_bytes >= SIGNATURE.len();
+            if sound_bytes > 0 {
+                blocks.extend(self.take_sound(sound_bytes, is_header)?);
+            }
+            if !is_header || !self.take_header()? {
+                return Ok(blocks);
+            }
+        }
+    }
+
+    /// Takes the whole frames among the first `count` pending bytes. The rest of a frame is dropped if a header follows.
+    fn take_sound(&mut self, count: usize, is_last: bool) -> Result<Option<Block>, SourceError> {
+        let format = self.format.ok_or(SourceError::NoHeader)?;
+        let whole = count - count % format.frame_bytes();
+        let sound = self.left.map_or(whole, |left| left.min(whole));
+        let stereo = format.to_stereo(&self.pending[..sound]);
+        self.left = self.left.map(|left| left - sound);
+        self.pending.drain(..if is_last { count } else { whole });
+        Ok((!stereo.is_empty()).then_some(Block { rate: format.rate, stereo }))
+    }
+
+    /// Takes the header that the pending bytes start with. Returns `false` if it is incomplete.
+    fn take_header(&mut self) -> Result<bool, SourceError> {
+        let mut format = None;
+        let mut at = SIGNATURE.len();
+        while let Some(chunk) = self.pending.get(at..at + 8) {
+            let length = u32::from_le_bytes([chunk[4], chunk[5], chunk[6], chunk[7]]);
+            let body = at + 8;
+            if chunk.starts_with(b"data") {
+                self.format = Some(format.ok_or(SourceError::Header("states no format"))?);
+                self.left = (1..STATED_BYTES_MAX).contains(&length).then_some(length as usize);
+                self.pending.drain(..body);
+                return Ok(true);
+            }
+            let end = body.saturating_add(length as usize);
+            if end > HEADER_BYTES_MAX {
+                return Err(SourceError::Header("is larger than 1 MiB"));
+            }
+            if chunk.starts_with(b"fmt ") {
+                let Some(fields) = self.pending.get(body..end) else { break };
+                format = Some(Format::of_wav(fields)?);
+            }
+            at = end.next_multiple_of(2);
+        }
+        Ok(false)
+    }
+}
+
+/// Whether the bytes match the signature as far as they go.
+fn may_be_header(bytes: &[u8]) -> bool {
+    bytes.iter().zip(SIGNATURE).all(|(byte, wanted)| byte == wanted || *wanted == b'?')
+}
+
+#[cfg(test)]
+mod tests;
