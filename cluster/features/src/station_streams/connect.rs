@@ -1,0 +1,87 @@
+//! Opens a station's stream, also behind M3U and PLS files. Every address goes through the [`Fetcher`] and its rules.
+
+use std::collections::VecDeque;
+use std::fmt::Display;
+use std::time::Duration;
+
+use jam_fetch::{Fetcher, Request, Response, Url, address};
+use jam_files::stations::{self, FILE_BYTES_MAX};
+use tokio::time::timeout;
+
+/// The addresses that one attempt may ask: lists, lists in them, and mirrors.
+const REQUESTS_MAX: usize = 8;
+/// For each address, up to its first bytes. A dead mirror should not hold up the next one for long.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
+/// Enough to tell a list from sound.
+const START_BYTES: usize = 16;
+
+/// Why a station has no connection. Every member sees the text, so it has at most the host of an address.
+pub(super) enum Problem {
+    Passing(String),
+    Lasting(String),
+    /// The address is no station.
+    FileEnded,
+}
+
+impl Problem {
+    pub(super) fn unplayable(why: impl Display) -> Self {
+        Self::Lasting(format!("the station can't be played: {why}"))
+    }
+}
+
+impl From<jam_fetch::Error> for Problem {
+    fn from(error: jam_fetch::Error) -> Self {
+        match error.is_temporary() {
+            true => Self::Passing(error.to_string()),
+            false => Self::Lasting(error.to_string()),
+        }
+    }
+}
+
+pub(super) struct Stream {
+    pub response: Response,
+    /// What has been read of the body.
+    pub start: Vec<u8>,
+}
+
+enum Answer {
+    Stream(Box<Stream>),
+    List(Vec<Url>),
+}
+
+/// Takes the first address that answers with something other than a list.
+pub(super) async fn connect(fetcher: &Fetcher, url: &str) -> Result<Stream, Problem> {
+    let mut waiting = VecDeque::from([address::parse(url)?]);
+    let mut problem = Problem::unplayable("its list leads to no stream; use the stream's address");
+    for _ in 0..REQUESTS_MAX {
+        let Some(url) = waiting.pop_front() else { break };
+        let silent = Problem::Passing("the station does not answer".to_owned());
+        match timeout(ANSWER_TIMEOUT, ask(fetcher, url)).await.unwrap_or(Err(silent)) {
+            Ok(Answer::Stream(stream)) => return Ok(*stream),
+            Ok(Answer::List(urls)) => waiting = urls.into_iter().chain(waiting).collect(),
+            // One mirror that may come back is a reason to try again.
+            Err(_) if matches!(problem, Problem::Passing(_)) => {}
+            Err(newer) => problem = newer,
+        }
+    }
+    Err(problem)
+}
+
+async fn ask(fetcher: &Fetcher, url: Url) -> Result<Answer, Problem> {
+    let request = Request::get(url).header("icy-metadata", "1");
+    let mut response = fetcher.send(request).await?.success()?;
+    let mut start = Vec::new();
+    while start.len() < START_BYTES {
+        let Some(bytes) = response.chunk().await? else { break };
+        start.extend_from_slice(&bytes);
+    }
+    if !stations::is_list(&response.media_type(), &start) {
+        return Ok(Answer::Stream(Box::new(Stream { response, start })));
+    }
+    let base = response.url().clone();
+    start.extend(response.bytes(FILE_BYTES_MAX).await?);
+    let list = stations::parse(&start).map_err(Problem::unplayable)?;
+    let links = list.stations.iter().flat_map(|station| &station.addresses);
+    let urls = links.filter_map(|link| address::resolve(&base, link).ok());
+    Ok(Answer::List(urls.take(REQUESTS_MAX).collect()))
+}

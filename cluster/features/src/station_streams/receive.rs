@@ -1,0 +1,70 @@
+//! Passes one connection's bytes to the decoder, within limits.
+
+use std::num::NonZeroUsize;
+use std::time::Duration;
+
+use jam_fetch::Response;
+use jam_sender::{Decoding, Sender};
+use tokio::time::sleep;
+
+use super::connect::{Problem, Stream};
+
+/// This is above FLAC at 192 kHz. It bounds the work for a server that sends anything but sound.
+const BYTES_PER_SEC_MAX: f64 = 1_048_576.0;
+/// A connection is given up after between one and two of these without sound.
+const SOUND_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Returns why the connection has ended.
+pub(super) async fn receive(stream: Stream, sender: &Sender) -> Problem {
+    tokio::select! {
+        problem = decode(stream, sender) => problem,
+        () = silence(sender) => Problem::Passing("the station sends no sound".to_owned()),
+    }
+}
+
+async fn decode(Stream { mut response, start }: Stream, sender: &Sender) -> Problem {
+    let title_interval = number(&response, "icy-metaint").and_then(NonZeroUsize::new);
+    let is_file = number(&response, "content-length").is_some();
+    let decoding = match Decoding::start(sender.feed(), title_interval) {
+        Ok(decoding) => decoding,
+        Err(error) => return Problem::Passing(format!("the node can't start a decoder: {error}")),
+    };
+    let transferred = transfer(start, &mut response, &decoding).await;
+    match (transferred, decoding.finish().await) {
+        (Err(error), _) => error.into(),
+        (Ok(()), Err(error)) => Problem::unplayable(error),
+        (Ok(()), Ok(())) if is_file => Problem::FileEnded,
+        (Ok(()), Ok(())) => Problem::Passing("the station closed the connection".to_owned()),
+    }
+}
+
+/// Returns at the end of the body, or when the decoder takes no more.
+async fn transfer(
+    mut bytes: Vec<u8>,
+    response: &mut Response,
+    decoding: &Decoding,
+) -> Result<(), jam_fetch::Error> {
+    loop {
+        let pause = Duration::from_secs_f64(bytes.len() as f64 / BYTES_PER_SEC_MAX);
+        if !decoding.push(bytes).await {
+            return Ok(());
+        }
+        sleep(pause).await;
+        let Some(next) = response.chunk().await? else { return Ok(()) };
+        bytes = next.to_vec();
+    }
+}
+
+async fn silence(sender: &Sender) {
+    loop {
+        let before = sender.written_frames();
+        sleep(SOUND_CHECK_INTERVAL).await;
+        if sender.written_frames() == before {
+            return;
+        }
+    }
+}
+
+fn number(response: &Response, header: &str) -> Option<usize> {
+    std::str::from_utf8(response.header(header)?).ok()?.trim().parse().ok()
+}

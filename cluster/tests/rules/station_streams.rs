@@ -1,0 +1,199 @@
+//! The leader fetches a station while a room hears it.
+//!
+//! Its decoder is a real thread, which simulated time may outrun. The node then reconnects, so connections are not counted exactly.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_proto::command::Command;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::RoomCode;
+use jam_proto::live::chunk::number_at;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::v1::live_chunks_client::LiveChunksClient;
+use jam_proto::wire::v1::live_client::LiveClient;
+use jam_proto::wire::v1::{FetchChunksRequest, StartLiveRequest, StatusRequest};
+use jam_world::Stream;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use crate::calls::{Session, create, wait};
+use crate::cluster::Cluster;
+use crate::listeners::{at, listen};
+use crate::network::{CLIENT, address};
+use crate::site::settled;
+
+/// What the test's station has done, and shall do.
+#[derive(Clone, Copy, Default)]
+struct Served {
+    requests: usize,
+    /// The number of streams so far, and of those that are still open.
+    streams: usize,
+    open: usize,
+    /// Streams up to this number break off.
+    broken: usize,
+}
+
+struct Station {
+    served: Arc<watch::Sender<Served>>,
+    _accepting: JoinSet<()>,
+}
+
+impl Station {
+    async fn start(cluster: &Cluster) -> Self {
+        let listener = cluster.serve().await;
+        let served = Arc::new(watch::Sender::new(Served::default()));
+        let shared = served.clone();
+        let mut accepting = JoinSet::new();
+        accepting.spawn(async move {
+            while let Ok((connection, _)) = listener.accept().await {
+                tokio::spawn(answer(connection, shared.clone()));
+            }
+        });
+        Self { served, _accepting: accepting }
+    }
+
+    fn served(&self) -> Served {
+        *self.served.borrow()
+    }
+
+    async fn wait_for(&self, what: &str, is_so: impl Fn(Served) -> bool) {
+        wait(what, async || is_so(self.served()).then_some(())).await;
+    }
+}
+
+fn url(path: &str) -> String {
+    format!("http://{}{path}", address(CLIENT))
+}
+
+async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> io::Result<()> {
+    let mut request: Vec<u8> = Vec::new();
+    while !request.ends_with(b"\r\n\r\n") {
+        request.push(connection.read_u8().await?);
+    }
+    served.send_modify(|served| served.requests += 1);
+    let request = String::from_utf8_lossy(&request).to_lowercase();
+    let body = match request.split(' ').nth(1).unwrap_or_default() {
+        "/stream" if request.contains("icy-metadata: 1") => {
+            served.send_modify(|served| {
+                served.streams += 1;
+                served.open += 1;
+            });
+            let streamed = stream(connection, &served).await;
+            served.send_modify(|served| served.open -= 1);
+            return streamed;
+        }
+        "/mirrors" => format!("[playlist]\nFile1={}\nFile2={}\n", url("/gone"), url("/stream")),
+        "/loop" => url("/loop"),
+        // The node's own port, which the operator has not allowed.
+        "/inside" => format!("http://{}/readyz\n", address(1)),
+        _ => return connection.write_all(b"HTTP/1.0 404 Not Found\r\n\r\n").await,
+    };
+    connection.write_all(format!("HTTP/1.0 200 OK\r\n\r\n{body}").as_bytes()).await
+}
+
+/// Silent MP3 at 32 kHz. Like Icecast, it starts within a frame and with a burst.
+async fn stream(mut connection: Stream, served: &watch::Sender<Served>) -> io::Result<()> {
+    let number = served.borrow().streams;
+    let mut sound = [&[0xff_u8, 0xfb, 0x18, 0xc0][..], &[0; 140]].concat().repeat(5);
+    sound.rotate_left(50);
+    let interval = [&sound[..], b"\x02StreamTitle='Ann - Blue';\0\0\0\0\0\0\0"].concat();
+    connection.write_all(b"ICY 200 OK\r\nicy-metaint: 720\r\n\r\n").await?;
+    connection.write_all(&interval.repeat(20)).await?;
+    while served.borrow().broken < number {
+        sleep(Duration::from_millis(180)).await;
+        connection.write_all(&interval).await?;
+    }
+    Ok(())
+}
+
+async fn start(cluster: &Cluster, room: &RoomCode, path: &str) -> u64 {
+    let asked = StartLiveRequest {
+        room: room.to_string(),
+        kind: "station".to_owned(),
+        url: url(path),
+        user: "user 1".to_owned(),
+        request: hex::encode(path),
+        ..StartLiveRequest::default()
+    };
+    let node = LiveClient::new(cluster.channel(1));
+    settled(async || node.clone().start(asked.clone()).await).await.expect("a stream").stream
+}
+
+/// Waits until a node has a chunk that is `ahead` chunks from now or later, and returns its title.
+async fn title(cluster: &Cluster, node: usize, room: &RoomCode, stream: u64, ahead: i64) -> String {
+    let asked = StatusRequest { room: room.to_string() };
+    let status = settled(async || cluster.rooms(node).status(asked.clone()).await).await;
+    let status = status.expect("a status");
+    let from = number_at(SharedTime(status.shared_time)) + ahead;
+    let asked = FetchChunksRequest { room: room.to_string(), stream, epoch: status.epoch, from };
+    wait("a chunk", async || {
+        let list = LiveChunksClient::new(cluster.channel(node)).fetch(asked.clone()).await.ok()?;
+        Some(list.into_inner().chunks.pop()?.title)
+    })
+    .await
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_station_outlasts_its_connection_and_its_node_and_is_left_while_nobody_hears_it() {
+    let allowed = format!("--allow-fetch={}", address(CLIENT));
+    let mut cluster = Cluster::start(3, &[allowed.as_str()]).await;
+    let station = Station::start(&cluster).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    let (leader, _) = cluster.leader().await;
+    let follower = leader % 3 + 1;
+    let listener = listen(&at(&cluster, follower), &room, 1);
+    let stream = start(&cluster, &room, "/mirrors").await;
+    assert_eq!(title(&cluster, follower, &room, stream, 0).await, "Ann - Blue");
+
+    station.served.send_modify(|served| served.broken = served.streams);
+    station.wait_for("a new connection", |served| served.streams > served.broken).await;
+
+    let before = station.served().streams;
+    let killed = Instant::now();
+    cluster.kill(leader);
+    station.wait_for("the next leader", |served| served.streams > before).await;
+    assert!(killed.elapsed() < Duration::from_secs(10));
+    // The dead node has sent nothing that is more than 8 s ahead.
+    assert_eq!(title(&cluster, follower, &room, stream, 17).await, "Ann - Blue");
+
+    session.surely(&cluster, &room, Command::Pause { entry: None }).await;
+    station.wait_for("the pause", |served| served.open == 0).await;
+    session.surely(&cluster, &room, Command::Play { entry: None }).await;
+    station.wait_for("the return", |served| served.open == 1).await;
+
+    drop(listener);
+    sleep(Duration::from_secs(70)).await;
+    let idle = station.served();
+    sleep(Duration::from_secs(20)).await;
+    assert!(idle.open == 0 && station.served().requests == idle.requests);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_address_without_a_stream_ends_the_live_sound_and_says_why() {
+    let allowed = format!("--allow-fetch={}", address(CLIENT));
+    let cluster = Cluster::start(1, &[allowed.as_str()]).await;
+    let station = Station::start(&cluster).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    for (path, why, requests) in [
+        ("/gone", "HTTP status 404", 1),
+        ("/inside", "--allow-fetch 127.0.0.1:7701", 1),
+        ("/loop", "its list leads to no stream", 8),
+    ] {
+        let before = station.served().requests;
+        let stream = start(&cluster, &room, path).await;
+        let asked = FetchChunksRequest { room: room.to_string(), stream, ..Default::default() };
+        wait("the end", async || {
+            let fetched = LiveChunksClient::new(cluster.channel(1)).fetch(asked.clone()).await;
+            (ErrorCode::of(&fetched.err()?)? == ErrorCode::NotCurrent).then_some(())
+        })
+        .await;
+        assert!(cluster.log().contains(why), "{path}");
+        assert_eq!(station.served().requests - before, requests, "{path}");
+    }
+}
