@@ -48,7 +48,7 @@ const BUFFER_FRAMES: u32 = 1024;
 /// The size for a card whose pointer moves in long steps, and for a sound server, which keeps part of the buffer for its sink.
 const LONG_BUFFER_FRAMES: u32 = 2 * BUFFER_FRAMES;
 const BUFFER_RATE: u32 = 48_000;
-const RATES: [u32; 2] = [48_000, 44_100];
+pub(super) const RATES: [u32; 2] = [48_000, 44_100];
 /// The first few stamps of a card after a start or an underrun are wrong by milliseconds.
 const CARD_SETTLES: u32 = 4;
 /// Whether cpal's streams go to a mixer in another process, as they do with WASAPI.
@@ -72,7 +72,7 @@ fn outputs_of(host: &cpal::Host) -> Result<Vec<OutputInfo>, AudioError> {
     Ok(devices.filter_map(info).collect())
 }
 
-fn is_silent(id: &cpal::DeviceId) -> bool {
+pub(super) fn is_silent(id: &cpal::DeviceId) -> bool {
     is_alsa(id.host()) && alsa::is_silent(id.id())
 }
 
@@ -228,7 +228,7 @@ const FORMATS: [SampleFormat; 4] =
 pub(super) const I24_MAX: f32 = 1.0 - 1.0 / (1 << 23) as f32;
 
 /// Chooses the best configuration that the device offers. It prefers `rates` in their order, then stereo, then floats.
-fn choose(
+pub(super) fn choose(
     offered: impl Iterator<Item = SupportedStreamConfigRange>,
     rates: &[u32],
     name: &str,

@@ -1,0 +1,99 @@
+//! Follows the room, to learn when its live sound ends and why.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwapOption;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, Fuse};
+use jam_proto::event::EventKind;
+use jam_proto::ids::EntryId;
+use jam_proto::live::Change;
+use jam_proto::room::Room;
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+use crate::cli::target::Target;
+use crate::error::Failure;
+use crate::listener::follow::{FollowConfig, Follower, Way};
+use crate::net::connection::nodes::NodeDirectory;
+use crate::net::news::{News, Reporter};
+
+/// It does not count as a listener. The room is followed only while a method is awaited.
+pub(super) struct FollowedRoom {
+    room: Arc<ArcSwapOption<Room>>,
+    following: Fuse<BoxFuture<'static, Failure>>,
+    news: mpsc::Receiver<News>,
+}
+
+pub(super) enum Ending {
+    /// With the problem, if it failed.
+    Changed(Change, String),
+    Replaced,
+    /// It happened while no node sent the room's events.
+    Missed,
+}
+
+impl FollowedRoom {
+    /// Waits until the room is known, so that no later event is missed.
+    pub(super) async fn open(
+        target: &Target,
+        nodes: Arc<NodeDirectory>,
+        deadline: Duration,
+    ) -> Result<Self, Failure> {
+        let (reporter, news) = Reporter::new();
+        let room: Arc<ArcSwapOption<Room>> = Arc::default();
+        let way = Arc::new(Way::new(nodes.dialer().world().clock.clone(), Arc::default()));
+        let follower = Follower::new(FollowConfig {
+            nodes,
+            cluster: target.cluster.id().to_vec(),
+            code: target.room.clone(),
+            room: room.clone(),
+            followed: Arc::default(),
+            commits: Arc::default(),
+            way,
+            reporter,
+        });
+        let mut followed = Self { room, following: follower.run().boxed().fuse(), news };
+        let known = async {
+            while !matches!(followed.next().await?, News::Snapshot { .. }) {}
+            Ok::<(), Failure>(())
+        };
+        let silent = Failure::Unreachable { tried: "none sends the room".to_owned() };
+        timeout(deadline, known).await.map_err(|_| silent)??;
+        Ok(followed)
+    }
+
+    /// Fails if the room is closed, or the user may no longer be in it.
+    pub(super) async fn ending(&mut self, stream: EntryId) -> Result<Ending, Failure> {
+        loop {
+            match self.next().await? {
+                News::Happened(event) => {
+                    let EventKind::LiveChanged { change, live, problem } = event.kind else {
+                        continue;
+                    };
+                    if live.stream > stream {
+                        return Ok(Ending::Replaced);
+                    }
+                    if live.stream == stream && change.is_end() {
+                        return Ok(Ending::Changed(change, problem));
+                    }
+                }
+                News::Snapshot { .. }
+                    if self.room.load_full().is_some_and(|room| room.has_ended(stream)) =>
+                {
+                    return Ok(Ending::Missed);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    async fn next(&mut self) -> Result<News, Failure> {
+        tokio::select! {
+            biased;
+            Some(news) = self.news.recv() => Ok(news),
+            refused = &mut self.following => Err(refused),
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! Pushes each chunk to two nodes, so that the death of one is not heard.
+//!
+//! Each of two lanes keeps a connection to its own node. After any failure it turns to another node, and sends that one all chunks
+//! that are not due yet. No refusal is final here, because the room's events say when the stream is over.
+
+use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_proto::ids::{EntryId, RoomCode};
+use jam_proto::live::chunk::{PUSHED_MAX, number_at};
+use jam_proto::time::SharedTime;
+use jam_proto::wire::v1::live_chunks_client::LiveChunksClient;
+use jam_proto::wire::v1::{LiveChunk, PushChunksRequest};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::error::call_error::CallError;
+use crate::net::connection::nodes::{NodeDirectory, Ranked};
+use crate::print::output::Output;
+use crate::print::text;
+
+/// Nodes expect a push at least once a second.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(900);
+/// For a connection, and for a push. Meanwhile the other lane delivers.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+/// No election or restart of one node leaves both lanes without an answer for so long.
+const WARN_AFTER: Duration = Duration::from_secs(4);
+
+pub(super) struct Pusher {
+    nodes: Arc<NodeDirectory>,
+    template: PushChunksRequest,
+    /// The chunks that can still be heard, oldest first. They are of one clock epoch.
+    recent: watch::Sender<VecDeque<LiveChunk>>,
+    /// The node of each lane.
+    lanes: RefCell<[Option<Ranked>; 2]>,
+    acknowledged: Cell<Instant>,
+    last_error: RefCell<String>,
+}
+
+impl Pusher {
+    pub(super) fn new(
+        nodes: Arc<NodeDirectory>,
+        room: &RoomCode,
+        stream: EntryId,
+        user: String,
+    ) -> Self {
+        let room = room.to_string();
+        Self {
+            nodes,
+            template: PushChunksRequest { room, stream: stream.0, user, ..Default::default() },
+            recent: watch::Sender::default(),
+            lanes: RefCell::default(),
+            acknowledged: Cell::new(Instant::now()),
+            last_error: RefCell::default(),
+        }
+    }
+
+    pub(super) fn add(&self, chunk: LiveChunk, now: SharedTime) {
+        self.recent.send_modify(|recent| {
+            recent.retain(|old| old.epoch == chunk.epoch && old.number >= number_at(now));
+            recent.push_back(chunk);
+        });
+    }
+
+    pub(super) async fn run(&self, output: Output) -> Infallible {
+        tokio::select! {
+            never = self.run_lane(0) => match never {},
+            never = self.run_lane(1) => match never {},
+            never = self.warn_while_unheard(output) => match never {},
+        }
+    }
+
+    async fn run_lane(&self, lane: usize) -> Infallible {
+        loop {
+            if let Some(node) = self.choose(lane) {
+                let Err(why) = self.push_to(&node).await;
+                tracing::debug!(address = %node.address, why, "a node takes no live sound");
+                self.nodes.shun(&node.address);
+                self.last_error.replace(why);
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// The best node that the other lane does not use.
+    fn choose(&self, lane: usize) -> Option<Ranked> {
+        let mut lanes = self.lanes.borrow_mut();
+        let other = lanes[1 - lane].as_ref();
+        let is_free = |node: &Ranked| other.is_none_or(|other| !other.is_same_node(node));
+        let mut nodes = self.nodes.ranked();
+        // An address without an id may be another name of the other lane's node.
+        nodes.sort_by_key(|node| (node.is_shunned, node.id == 0));
+        let chosen = nodes.into_iter().find(is_free);
+        lanes[lane].clone_from(&chosen);
+        chosen
+    }
+
+    /// Pushes until that fails, and returns the reason.
+    async fn push_to(&self, node: &Ranked) -> Result<Infallible, String> {
+        let silent = || format!("{} does not answer", node.address);
+        let dialed = timeout(ANSWER_TIMEOUT, self.nodes.dialer().dial(&node.address)).await;
+        let connection = dialed.ok().and_then(Result::ok).ok_or_else(silent)?;
+        let mut client = connection.service(LiveChunksClient::new);
+        let mut recent = self.recent.subscribe();
+        let mut last = None;
+        loop {
+            let chunks = unsent(&recent.borrow_and_update(), last);
+            if chunks.is_empty() && timeout(HEARTBEAT_INTERVAL, recent.changed()).await.is_ok() {
+                continue;
+            }
+            last = chunks.last().map(|chunk| (chunk.epoch, chunk.number)).or(last);
+            let request = PushChunksRequest { chunks, ..self.template.clone() };
+            let answer =
+                timeout(ANSWER_TIMEOUT, client.push(request)).await.map_err(|_| silent())?;
+            answer.map_err(|status| CallError::of(&status).message)?;
+            self.acknowledged.set(Instant::now());
+        }
+    }
+
+    async fn warn_while_unheard(&self, output: Output) -> Infallible {
+        let mut was_unheard = false;
+        loop {
+            sleep(HEARTBEAT_INTERVAL).await;
+            let is_unheard = self.acknowledged.get().elapsed() > WARN_AFTER;
+            if is_unheard && !was_unheard {
+                let why = text::clean(&self.last_error.borrow());
+                output.warn(&format!("no node takes the sound ({why}); still trying"));
+            } else if was_unheard && !is_unheard {
+                output.warn("a node takes the sound again");
+            }
+            was_unheard = is_unheard;
+        }
+    }
+}
+
+/// The next push after the chunk with the epoch and number `last`.
+fn unsent(recent: &VecDeque<LiveChunk>, last: Option<(u64, i64)>) -> Vec<LiveChunk> {
+    let is_new = |chunk: &&LiveChunk| {
+        last.is_none_or(|(epoch, number)| chunk.epoch != epoch || chunk.number > number)
+    };
+    recent.iter().filter(is_new).take(PUSHED_MAX).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_link::{Address, Bearer};
+    use jam_proto::live::chunk::due;
+    use jam_world::World;
+
+    use super::*;
+    use crate::net::connection::Dialer;
+
+    fn pusher(nodes: usize) -> Pusher {
+        let address = |node| Address::parse(&format!("node{node}:7800")).expect("an address");
+        let dialer = Dialer::new(World::real(), Bearer::default());
+        let nodes = NodeDirectory::new(dialer, (0..nodes).map(address).collect());
+        Pusher::new(nodes, &RoomCode::from_random(1), EntryId(1), String::new())
+    }
+
+    #[test]
+    fn the_lanes_use_different_nodes_and_leave_one_that_failed() {
+        let three = pusher(3);
+        let address = |lane| three.choose(lane).expect("a free node").address;
+        let first = address(0);
+        let second = address(1);
+        three.nodes.shun(&first);
+        let third = address(0);
+        assert!(first != second && third != first && third != second);
+
+        let one = pusher(1);
+        assert!(one.choose(0).is_some() && one.choose(1).is_none());
+    }
+
+    #[test]
+    fn a_new_connection_gets_the_chunks_that_can_still_be_heard() {
+        let pusher = pusher(1);
+        let add = |epoch, number: i64| {
+            pusher.add(LiveChunk { epoch, number, ..Default::default() }, due(number - 4));
+        };
+        let next = |last| -> Vec<i64> {
+            unsent(&pusher.recent.borrow(), last).iter().map(|chunk| chunk.number).collect()
+        };
+        (10..=20).for_each(|number| add(1, number));
+        assert_eq!(next(None), [16, 17, 18]);
+        assert_eq!(next(Some((1, 18))), [19, 20]);
+        assert!(next(Some((1, 20))).is_empty());
+        add(2, 5);
+        assert_eq!(next(Some((1, 20))), [5]);
+    }
+}

@@ -1,0 +1,88 @@
+//! Makes the chunks of a source by shared time.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use arc_swap::ArcSwapOption;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::live::chunk::due;
+use jam_proto::time::SharedTime;
+use jam_sender::{EncodeError, Encoder, POLL_INTERVAL, Sender};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use super::push::Pusher;
+use crate::audio::ClockView;
+use crate::cli::target::Target;
+use crate::error::Failure;
+use crate::listener::clock::{Clock, ClockConfig};
+use crate::net::connection::nodes::NodeDirectory;
+use crate::net::news::Reporter;
+
+/// A running estimate of shared time. It goes on while there is no leader.
+pub(super) struct SharedClock {
+    machine: Arc<dyn jam_world::Clock>,
+    view: Arc<ArcSwapOption<ClockView>>,
+    _clock: Clock,
+}
+
+impl SharedClock {
+    /// Waits until the time is known.
+    pub(super) async fn start(
+        target: &Target,
+        nodes: Arc<NodeDirectory>,
+        deadline: Duration,
+    ) -> Result<Self, Failure> {
+        let machine = nodes.dialer().world().clock.clone();
+        let view: Arc<ArcSwapOption<ClockView>> = Arc::default();
+        let sounding = Arc::new(AtomicBool::new(false));
+        let clock = Clock::start(ClockConfig {
+            nodes,
+            cluster: target.cluster.id().to_vec(),
+            view: view.clone(),
+            sounding: sounding.clone(),
+            // A sender is no listener.
+            report: watch::channel(None).1,
+            commits: Arc::default(),
+            reporter: Reporter::new().0,
+        })?;
+        let shared = Self { machine, view, _clock: clock };
+        let known = async {
+            while shared.now().is_none() {
+                sleep(POLL_INTERVAL).await;
+            }
+        };
+        let silent = Failure::Unreachable { tried: "none tells the time".to_owned() };
+        timeout(deadline, known).await.map_err(|_| silent)?;
+        sounding.store(true, Ordering::Relaxed);
+        Ok(shared)
+    }
+
+    /// Returns when the source has ended, and its last chunk has been heard.
+    pub(super) async fn send(&self, sender: &Sender, pusher: &Pusher) -> Result<(), Failure> {
+        let failed = |error: EncodeError| Failure::refused(ErrorCode::Audio, error.to_string());
+        let mut encoder = Encoder::new().map_err(failed)?;
+        let mut last_end: Option<(u64, SharedTime)> = None;
+        loop {
+            if let Some((epoch, now)) = self.now() {
+                if let Some(sound) = sender.poll(epoch, now) {
+                    let chunk = encoder.encode(&sound).map_err(failed)?;
+                    last_end = Some((epoch, due(chunk.number + 1)));
+                    pusher.add(chunk, now);
+                }
+                let is_heard = last_end.is_none_or(|(of, end)| of != epoch || end <= now);
+                if is_heard && sender.is_finished() {
+                    return Ok(());
+                }
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// The clock epoch and the time. They are unknown for a moment after a suspend.
+    fn now(&self) -> Option<(u64, SharedTime)> {
+        let view = self.view.load_full().filter(|view| view.holds(self.machine.as_ref()))?;
+        Some((view.epoch, view.map.at(self.machine.raw_ns())))
+    }
+}

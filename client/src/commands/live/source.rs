@@ -1,0 +1,193 @@
+//! Reads standard input, a FIFO, a file or a capture device, on a thread of its own.
+
+use std::fs::File;
+use std::io::{self, IsTerminal};
+use std::path::Path;
+use std::thread;
+use std::time::Duration;
+
+use jam_audio::capture::{self, Capture, CaptureError};
+use jam_proto::error_code::ErrorCode;
+use jam_sender::{Feed, Format, Pcm, Sender, SourceError};
+use serde_json::json;
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+
+use crate::cli::LiveSource;
+use crate::error::Failure;
+use crate::print::output::Output;
+use crate::print::text;
+
+/// How long the start waits for the first sound. A FIFO may have no writer for hours.
+const FIRST_SOUND_TIMEOUT: Duration = Duration::from_secs(1);
+const FIRST_SOUND_POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+pub(super) struct Source {
+    failures: mpsc::Receiver<Failure>,
+    _capture: Option<Capture>,
+}
+
+impl Source {
+    /// Starts to feed the sender. It waits a moment for the first sound, so that an unusable source does not interrupt the room.
+    pub(super) async fn open(wanted: &LiveSource, sender: &Sender) -> Result<Self, Failure> {
+        let (fail, failures) = mpsc::channel(1);
+        let mut source = Self { failures, _capture: start(wanted, sender.feed(), fail)? };
+        let first_sound = async {
+            while sender.written_frames() == 0 && !sender.is_finished() {
+                sleep(FIRST_SOUND_POLL_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            failure = source.failure() => return Err(failure),
+            _ = timeout(FIRST_SOUND_TIMEOUT, first_sound) => {}
+        }
+        if sender.is_finished() && sender.written_frames() == 0 {
+            return Err(Failure::refused(ErrorCode::Audio, "the source ended without any sound"));
+        }
+        Ok(source)
+    }
+
+    /// Returns only if the source fails.
+    pub(super) async fn failure(&mut self) -> Failure {
+        match self.failures.recv().await {
+            Some(failure) => failure,
+            None => std::future::pending().await,
+        }
+    }
+}
+
+/// `jam live --inputs`
+pub(super) fn list_inputs(output: Output) {
+    let inputs = capture::list_inputs();
+    if inputs.is_empty() {
+        output.remark("no capture device was found");
+    }
+    for input in inputs {
+        let default = if input.default { "  (default)" } else { "" };
+        let id = text::pad(&text::clean(&input.id), 32);
+        output.show(
+            || json!({"id": input.id, "name": input.name, "default": input.default}),
+            || format!("{id}  {}{default}", text::clean(&input.name)),
+        );
+    }
+}
+
+fn start(
+    wanted: &LiveSource,
+    mut feed: Feed,
+    fail: mpsc::Sender<Failure>,
+) -> Result<Option<Capture>, Failure> {
+    match *wanted {
+        LiveSource::Stdin(_) if io::stdin().is_terminal() => {
+            let advice =
+                "`-` reads sound from a pipe, as in `ffmpeg -i SOURCE -ac 2 -f wav - | jam live -`";
+            Err(Failure::Usage(advice.to_owned()))
+        }
+        LiveSource::Stdin(format) => spawn(fail, move || {
+            Pcm::new(format).copy(io::stdin().lock(), &mut feed)?;
+            feed.finish()
+        }),
+        LiveSource::Path(ref path, format) => {
+            let is_fifo = is_named_fifo(path).map_err(|error| {
+                Failure::local(
+                    format!("can't read {} (`mkfifo` makes a FIFO)", path.display()),
+                    error,
+                )
+            })?;
+            let path = path.clone();
+            spawn(fail, move || read_path(&path, is_fifo, format, feed))
+        }
+        LiveSource::Capture(ref device) => {
+            let fail_too = fail.clone();
+            let on_sound = move |rate: u32, stereo: &[f32]| {
+                if let Err(error) = feed.offer(rate, stereo) {
+                    report(&fail_too, &error);
+                }
+            };
+            let on_lost = move |error: CaptureError| report(&fail, &error);
+            Capture::start(device, on_sound, on_lost).map(Some).map_err(|error| unusable(&error))
+        }
+    }
+}
+
+/// Nothing waits for the thread, because a read can't be interrupted.
+fn spawn(
+    fail: mpsc::Sender<Failure>,
+    read: impl FnOnce() -> Result<(), SourceError> + Send + 'static,
+) -> Result<Option<Capture>, Failure> {
+    let thread = thread::Builder::new().name("jam-live".to_owned());
+    let spawned = thread.spawn(move || read().inspect_err(|error| report(&fail, error)));
+    spawned.map(|_| None).map_err(|error| Failure::local("can't start a thread", error))
+}
+
+/// A FIFO never ends: when its writer closes it, the next one is awaited.
+fn read_path(
+    path: &Path,
+    is_fifo: bool,
+    format: Option<Format>,
+    mut feed: Feed,
+) -> Result<(), SourceError> {
+    let mut file = File::open(path)?;
+    loop {
+        Pcm::new(format).copy(&file, &mut feed)?;
+        if !is_fifo {
+            return feed.finish();
+        }
+        // The old handle stays open meanwhile, so a writer never finds the FIFO without a reader.
+        file = File::open(path)?;
+    }
+}
+
+/// A shell's `<(…)` is a pipe with a path too, but no other writer can follow.
+fn is_named_fifo(path: &Path) -> io::Result<bool> {
+    let kind = path.metadata()?.file_type();
+    let is_descriptor = ["/dev/fd", "/dev/stdin", "/proc"].iter().any(|it| path.starts_with(it));
+    #[cfg(unix)]
+    let is_fifo = std::os::unix::fs::FileTypeExt::is_fifo(&kind);
+    #[cfg(not(unix))]
+    let is_fifo = false;
+    if kind.is_dir() {
+        return Err(io::ErrorKind::IsADirectory.into());
+    }
+    Ok(is_fifo && !is_descriptor)
+}
+
+/// Only the first failure counts, and only while somebody listens for it.
+fn report(fail: &mpsc::Sender<Failure>, error: &dyn std::error::Error) {
+    let _ = fail.try_send(unusable(error));
+}
+
+fn unusable(error: &dyn std::error::Error) -> Failure {
+    Failure::refused(ErrorCode::Audio, text::clean(&error.to_string()))
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::io::Write;
+    use std::process::Command;
+
+    use jam_proto::live::Kind;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_fifo_goes_on_with_its_next_writer() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("fifo");
+        assert!(Command::new("mkfifo").arg(&path).status().expect("it runs").success());
+        let sender = Sender::new(Kind::Pipe, 2500);
+        let wanted = LiveSource::Path(path.clone(), "48000:16:2".parse().ok());
+        let mut source = Source::open(&wanted, &sender).await.expect("it needs no writer");
+
+        for writers in 1..=3 {
+            let mut fifo = File::options().write(true).open(&path).expect("it has a reader");
+            fifo.write_all(&[1; 4 * 1000]).expect("it is read");
+            // The resampler holds back a few frames.
+            while sender.written_frames() < writers * 1000 - 100 {
+                assert!(source.failures.try_recv().is_err());
+                thread::yield_now();
+            }
+        }
+        assert!(!sender.is_finished());
+    }
+}
