@@ -51,6 +51,7 @@ pub(crate) use verbs::library::{
 pub(crate) use verbs::listening::{
     HereArgs, ListeningVerb, PlayerArgs, ReportArgs, ReportVerb, SpeakersVerb, VolumeChange,
 };
+pub(crate) use verbs::live::{LiveAction, LiveArgs, LiveSource};
 pub(crate) use verbs::party::PartyVerb;
 pub use verbs::people::{
     DeviceArgs, DevicesVerb, InviteArgs, InvitesVerb, MeVerb, PeopleVerb, PersonVerb, RegisterArgs,

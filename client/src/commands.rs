@@ -18,6 +18,7 @@ mod items;
 mod key;
 mod library;
 mod listening;
+mod live;
 mod look;
 mod once;
 mod order;
@@ -112,6 +113,7 @@ async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), 
     match verb {
         AnyVerb::Host(args) => Box::pin(host::run(typed, args)).await,
         AnyVerb::Bridge(args) => bridge::run(typed, args).boxed_local().await,
+        AnyVerb::Live(args) => live::run(&typed.logged_in(), &args, output).boxed_local().await,
         AnyVerb::AppPassword { verb } => {
             Box::pin(people::app_passwords::run(&typed.logged_in(), verb)).await
         }

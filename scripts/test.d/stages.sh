@@ -202,7 +202,7 @@ stage_changed() {
         filter+=" | package(=$package)"
         case $package in
         jam-audio | jam-client) install ffmpeg lame ;;
-        jam-bridge | jam-files | jam-podcasts) install ffmpeg ;;
+        jam-bridge | jam-files | jam-podcasts | jam-sender) install ffmpeg ;;
         esac
     done
     # `-p` would select other features and rebuild the dependencies.

@@ -31,6 +31,8 @@ use jam_world::Clock;
 
 #[cfg_attr(not(target_os = "linux"), path = "no_alsa.rs")]
 mod alsa;
+#[doc(hidden)]
+pub mod capture;
 pub mod clocks;
 mod cpal_device;
 mod cpal_stream;

@@ -43,6 +43,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         "Listening commands",
         &["join", "listen", "here", "speakers", "bridge", "volume", "outputs", "calibrate"],
     ),
+    ("Live sound commands", &["live"]),
     ("Offline commands", &["download", "downloads"]),
     ("History commands", &["recent", "stats", "friends", "privacy", "report"]),
     (

@@ -15,6 +15,7 @@ pub(super) mod host;
 pub(super) mod library;
 mod listen;
 pub(super) mod listening;
+pub(super) mod live;
 mod look;
 mod order;
 pub(super) mod party;

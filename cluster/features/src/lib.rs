@@ -9,6 +9,7 @@
 //!
 //! | Layer | Job |
 //! | --- | --- |
+//! | `station_streams` | Fetching the radio stations that rooms play |
 //! | `listening` | The speakers of accounts, plays and reports |
 //! | `library` | Music folders, search, and queueing from the catalog |
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
@@ -16,6 +17,7 @@
 
 pub mod library;
 pub mod listening;
+pub mod station_streams;
 
 /// Marks a request that came as JSON, in its extensions.
 #[derive(Clone, Copy, Debug)]

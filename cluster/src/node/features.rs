@@ -19,6 +19,7 @@ use jam_features::library::queueing::Queueing;
 use jam_features::library::radio::Recommender;
 use jam_features::library::refill::RefillCursors;
 use jam_features::listening::podcasts::PodcastsService;
+use jam_features::station_streams::FetchStations;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use tokio::task::JoinSet;
 
@@ -51,6 +52,8 @@ impl Parts {
         self.open_podcasts(&changes, &joined.blobs, routes, tasks);
         let plays = self.open_listening(&changes, &joined.blobs, bridges, routes, tasks);
         let (app_passwords, relay) = self.open_apps(&changes, &sources, routes, tasks);
+        let stations = FetchStations::new(changes.clone(), self.fetcher.clone(), live_relay);
+        tasks.spawn(self.leader(joined.group).repeat(stations));
         let members = Arc::new(Members::new(catalog.lists.clone()));
         let queueing = Queueing { changes, sources, members, waits: Arc::default() };
         let recommender = Recommender::new(queueing.clone());

@@ -33,6 +33,8 @@ mod joining;
 mod legacy_mode;
 mod limits;
 mod listening;
+#[cfg(unix)]
+mod live_sources;
 mod logging;
 mod machine;
 mod manual;

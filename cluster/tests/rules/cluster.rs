@@ -178,6 +178,11 @@ impl Cluster {
         self.client.net.dial(address(node).to_string()).await.ok()
     }
 
+    /// Accepts the connections that nodes open to the test's own machine.
+    pub async fn serve(&self) -> Box<dyn jam_world::Listener> {
+        self.client.net.listen(address(CLIENT)).await.expect("the test's port")
+    }
+
     /// The response to a GET, with its head. It is empty if the node is down.
     pub async fn page(&self, node: usize, path: &str) -> String {
         self.http(node, &format!("GET {path}"), "", "").await

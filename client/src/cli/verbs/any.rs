@@ -13,6 +13,7 @@ use super::downloads::OfflineVerb;
 use super::host::HostArgs;
 use super::library::{CatalogVerb, SearchArgs};
 use super::listening::ListeningVerb;
+use super::live::LiveArgs;
 use super::party::PartyVerb;
 use super::play_items::PlayItems;
 use super::playlists::CollectionVerb;
@@ -37,6 +38,11 @@ pub(crate) enum AnyVerb {
         after_help = "Examples:\n  jam bridge --snapcast --allow-all\n  jam bridge --stream --to \"Living room\"\n  jam bridge --pipe /tmp/snapfifo\n  jam bridge devices on kitchen"
     )]
     Bridge(BridgeArgs),
+    /// Play a pipe, a capture device or a radio station in a room
+    #[command(
+        after_help = "Examples:\n  jam live https://example.org/radio.mp3\n  ffmpeg -i film.mkv -ac 2 -f wav - | jam live -\n  jam live /tmp/shairport-sync-audio --format 44100:16:2\n  jam live --input jam.monitor\n  jam live --stop\n\nThe room's queue waits, and goes on when the live sound ends or is skipped."
+    )]
+    Live(LiveArgs),
     /// Create, list or revoke passwords for Subsonic apps
     #[command(after_help = "Examples:\n  jam app-password create phone\n  jam app-password list")]
     AppPassword {
@@ -178,6 +184,7 @@ impl AnyVerb {
             Self::PlayItems(_) => true,
             Self::Machines(_) | Self::RemoveMachine(_) | Self::CodeLogin(_) => true,
             Self::Bridge(args) => args.changes_something(),
+            Self::Live(args) => !args.inputs,
             Self::AppPassword { verb } => !matches!(verb, None | Some(AppPasswordVerb::List)),
             Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),
