@@ -9,6 +9,7 @@
 //!
 //! | Layer | Job |
 //! | --- | --- |
+//! | `station_streams` | Fetching the radio stations that rooms play |
 //! | `listening` | The speakers of accounts, plays and reports |
 //! | `live` | Live sound, and the relay of its chunks |
 //! | `library` | Music folders, search, and queueing from the catalog |
@@ -18,6 +19,7 @@
 pub mod library;
 pub mod listening;
 pub mod live;
+pub mod station_streams;
 
 /// Marks a request that came as JSON, in its extensions.
 #[derive(Clone, Copy, Debug)]

@@ -27,3 +27,4 @@ mod pages;
 mod polling;
 mod presence;
 mod stations;
+mod station_streams;
