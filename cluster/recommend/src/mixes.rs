@@ -6,7 +6,11 @@ use crate::model::{Allowed, Model, Pick, Profile};
 use crate::ranking::best_first;
 use crate::taste::Taste;
 
-const DAILY_MIXES: usize = 3;
+const DAILY_MIXES_MIN: usize = 3;
+/// The replicated state stores no more.
+const DAILY_MIXES_MAX: usize = 6;
+/// A catalog gets one more daily mix for so many songs, which leaves each mix enough to change from day to day.
+const SONGS_PER_FURTHER_MIX: usize = 1_000;
 const SONGS: usize = 30;
 /// Exceeded only if a mix would be short otherwise.
 const SONGS_PER_ARTIST: usize = 3;
@@ -24,8 +28,8 @@ pub struct Mix {
 }
 
 impl Model {
-    /// Up to three mixes of up to 30 songs, one for each main genre of a taste, or of the catalog if the taste is empty.
-    /// Without genres there is one mix.
+    /// Mixes of up to 30 songs, one for each main genre of a taste, or of the catalog if the taste is empty. There are up to three,
+    /// and up to six in a large catalog. Without genres there is one mix.
     pub fn daily_mixes(&self, taste: &Taste, random: u64, allowed: Allowed) -> Vec<Mix> {
         let (ids, genres) = (&self.catalog.ids, &self.catalog.genres);
         let favoured = taste.favoured(&self.catalog);
@@ -38,8 +42,9 @@ impl Model {
         };
         let (ranked, mut mixes) =
             (best_first(&scores, |_| 0).collect::<Vec<_>>(), Vec::<Mix>::new());
+        let wanted = DAILY_MIXES_MAX.min(DAILY_MIXES_MIN + ids.len() / SONGS_PER_FURTHER_MIX);
         for genre in best_first(&affinities, |_| 0).take(GENRES_TRIED_MAX) {
-            if mixes.len() == DAILY_MIXES || affinities[genre] == 0.0 {
+            if mixes.len() == wanted || affinities[genre] == 0.0 {
                 break;
             }
             let is_new = |id| mixes.iter().flat_map(|mix| &mix.songs).all(|pick| pick.song != id);

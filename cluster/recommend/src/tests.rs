@@ -102,6 +102,16 @@ fn skipped_songs_are_not_picked_again() {
 }
 
 #[test]
+fn a_large_catalog_gets_up_to_six_daily_mixes() {
+    for (songs, mixes) in [(900, 3), (1_000, 4), (3_000, 6), (5_000, 6)] {
+        let daily =
+            model_of((100..100 + songs).map(song), &[]).daily_mixes(&Taste::default(), 1, ALL);
+        assert_eq!(daily.len(), mixes, "{songs} songs");
+        assert_eq!(distinct(daily.iter().flat_map(|mix| ids(&mix.songs))), 30 * mixes);
+    }
+}
+
+#[test]
 fn mixes_follow_the_taste_and_change_with_the_period() {
     let mut taste = Taste::default();
     (300..330).for_each(|song| taste.play(song, 2));
