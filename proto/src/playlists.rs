@@ -21,7 +21,7 @@ pub use self::playlist::Playlist;
 pub use self::ratings::{IMPORT_BATCH_MAX, Imported, RATINGS_MAX, Ratings, STARS_MAX, Subject};
 use crate::author::Author;
 pub use crate::author::User;
-use crate::library::{ItemId, PlaylistId};
+use crate::library::{Group, ItemId, Library, PlaylistId};
 use crate::wire::log::v1::{EditRun, StoredInbox};
 use crate::wire::v1::SavedPlayQueue;
 
@@ -140,6 +140,14 @@ impl Playlists {
     pub fn followers(&self, mark: Mark) -> impl Iterator<Item = &User> {
         let from = self.followers.range((mark.clone(), User::Unverified("".into()))..);
         from.take_while(move |(followed, _)| *followed == mark).map(|(_, user)| user)
+    }
+
+    /// How many people have saved an album or follow an artist, under any of its ids. This looks at everybody's marks.
+    #[doc(hidden)]
+    pub fn group_followers(&self, library: &Library, group: Group) -> usize {
+        let group = library.resolve(group);
+        let is_it = |mark: &Mark| matches!(mark, Mark::Group(it) if it.kind == group.kind && library.resolve(*it) == group);
+        self.collections.values().filter(|own| own.marks.keys().any(is_it)).count()
     }
 
     /// The playlists that a person owns, edits or follows.

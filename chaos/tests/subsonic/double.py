@@ -26,7 +26,7 @@ def song(number):
     album = number // 2
     tags = {"title": f"Song {number}", "artist": f"Artist {number}", "album": 1980 + album, "track": str(number)}
     file = {"path": f"/music/{number}.wav", "suffix": "wav", "size": len(sound(0)), "duration": 1}
-    return {"id": number, "albumId": f"al {album}&", **tags, **file}
+    return {"id": number, "albumId": f"al {album}&", "artistId": number, **tags, **file}
 
 
 def failed(code):
@@ -98,6 +98,10 @@ class Double(ThreadingHTTPServer):
                 return {"playlists": {"playlist": [{"id": name, "name": name} for name in self.playlists]}}
             case "getPlaylist":
                 return {"playlist": {"entry": [{"id": id} for id in self.playlists[query["id"]]]}}
+            case "getArtist":
+                return {"artist": {"id": query["id"], "coverArt": f"ar-{query['id']}"}}
+            case "getArtistInfo2":
+                return {"artistInfo2": {"biography": f'Number {query["id"]} &amp; <a href="x">friends</a>'}}
             case "getCoverArt":
                 return PICTURE
             case "getLyricsBySongId":

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from contextlib import closing
 from http.client import HTTPConnection
 from pathlib import Path
 
@@ -28,6 +29,12 @@ def get(port, path):
         return None
     finally:
         connection.close()
+
+
+def post(port, method, message):
+    with closing(HTTPConnection("127.0.0.1", port)) as connection:
+        connection.request("POST", f"/web/api/{method}", json.dumps(message), {"Content-Type": "application/json"})
+        return json.load(connection.getresponse())
 
 
 class Case(unittest.TestCase):
@@ -217,6 +224,11 @@ class Misbehaving(Case):
         self.assertEqual(get(self.port, f"/web/sound/{songs['Song 4']}"), sound(4))
         self.assertEqual(get(self.port, f"/web/covers/{self.jam('songs')[0]['cover']}"), PICTURE)
         self.assertIn("La", str(self.jam("lyrics", songs["Song 4"])))
+        [artist] = [row["artists"][0]["id"] for row in self.jam("songs") if row["title"] == "Song 4"]
+        profile = post(self.port, "Sources/Artist", {"id": artist})
+        self.assertEqual((profile["picture"], profile["biography"]), (artist, "Number 4 & friends"))
+        self.assertEqual(get(self.port, f"/web/covers/{artist}"), PICTURE)
+        self.assertEqual([query["id"] for method, query in self.server.calls if method == "getCoverArt"][-1], "ar-4")
         self.assertEqual(self.scan()["copied"], 0)
 
         forbidden = b'<subsonic-response status="failed"><error code="50" message="No"/></subsonic-response>'

@@ -33,6 +33,8 @@ pub struct Element(Vec<(&'static str, Value)>);
 #[serde(untagged)]
 enum Value {
     Text(String),
+    /// In XML, a child that has only this text.
+    Prose(String),
     Integer(i64),
     Decimal(f64),
     Flag(bool),
@@ -55,6 +57,12 @@ impl Element {
     pub fn text_if_any(self, name: &'static str, text: impl Into<String>) -> Self {
         let text = text.into();
         if text.is_empty() { self } else { self.text(name, text) }
+    }
+
+    /// Adds a text unless it is empty. In XML, it is a child instead of an attribute.
+    pub fn prose_if_any(self, name: &'static str, text: impl Into<String>) -> Self {
+        let text = text.into();
+        if text.is_empty() { self } else { self.with(name, Value::Prose(text)) }
     }
 
     /// Adds a whole number. One that is too large for 64 bits with a sign becomes the largest.

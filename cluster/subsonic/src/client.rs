@@ -1,9 +1,10 @@
-//! Reads another Subsonic server: its songs, playlists, files, covers and lyrics. It changes nothing there.
+//! Reads another Subsonic server: its songs, artists, playlists, files, covers and lyrics. It changes nothing there.
 //!
 //! Credentials travel in the query, so no error contains a URL, and no redirect to another origin is followed.
 
 mod account;
 mod answer;
+mod artists;
 mod body;
 mod error;
 mod listing;
@@ -21,6 +22,7 @@ use serde_json::Value;
 
 pub use self::account::Account;
 use self::answer::list;
+pub use self::artists::Artist;
 pub use self::body::Body;
 pub use self::error::Error;
 pub use self::listing::Listing;

@@ -16,6 +16,18 @@ fn as_json(answer: Result<Element, Error>) -> Value {
 }
 
 #[test]
+fn prose_is_a_child_in_xml_and_a_text_in_json() {
+    let answer =
+        Element::new().prose_if_any("biography", "R&B").prose_if_any("notes", "").named("info");
+    assert!(
+        Format::Xml
+            .write(Ok(answer.clone()))
+            .contains("<info><biography>R&amp;B</biography></info>")
+    );
+    assert_eq!(as_json(Ok(answer))["info"], json!({"biography": "R&B"}));
+}
+
+#[test]
 fn both_formats_say_the_same() {
     let genre = Element::new().text("value", "R&B").number("songCount", 2);
     let answer = Element::new()

@@ -14,6 +14,7 @@ import { counted, duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
 import { toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
+import { showProfile } from './artist.js';
 import { likeButton } from './likes.js';
 import { stars } from './ratings.js';
 import { openMenu, pathOf, shelf, songRow } from './rows.js';
@@ -26,6 +27,8 @@ import { songsOf, topSongs } from './songs.js';
 /** @import {Child} from '../../ui/dom.js' */
 
 const LONG_TITLE_CHARS = 24;
+/** An artist's profile that comes within this moves nothing on the page. */
+const PROFILE_WAIT_MS = 300;
 /** Longer than a double album. Nobody means to request all of that. */
 const LONG_LIST_MS = 2 * 3_600_000;
 
@@ -59,13 +62,16 @@ export async function itemView(context) {
     );
   if (row.type !== 'album') {
     const isArtist = row.type === 'artist';
+    const about = h('div', 'contents');
+    const profile = isArtist && showProfile(row, head).then((biography) => fill(about, biography));
     const [top, albums, appearances] = await Promise.all([
       isArtist && topSongs(row),
       albumShelf('Albums', id, id, isArtist ? 'main' : ''),
       isArtist && albumShelf('Appears on', id, id, 'guest'),
       songs.start(),
+      Promise.race([profile, new Promise((done) => setTimeout(done, PROFILE_WAIT_MS))]),
     ]);
-    return h('div', 'view', head, top, albums, appearances, section('Songs', null, songs.element), similar);
+    return h('div', 'view', head, top, albums, appearances, about, section('Songs', null, songs.element), similar);
   }
   const artist = row.artists?.[0];
   return h(

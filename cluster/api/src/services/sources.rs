@@ -15,14 +15,15 @@ use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
-use jam_proto::library::Selection;
+use jam_proto::library::{Group, GroupKind, Selection};
 use jam_proto::people::Denial;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::folder_change::Kind;
 use jam_proto::wire::peer::v1::ScanReportRequest;
 use jam_proto::wire::v1::{
-    ClearDroppedReply, ClearDroppedRequest, CoverReply, CoverRequest, LibraryStatus,
-    LibraryStatusRequest, MovedSongs, ScanRequest, UnrestrictMovedRequest, sources_server,
+    ArtistProfile, ArtistRequest, ClearDroppedReply, ClearDroppedRequest, CoverReply, CoverRequest,
+    LibraryStatus, LibraryStatusRequest, MovedSongs, ScanRequest, UnrestrictMovedRequest,
+    sources_server,
 };
 use tonic::{Request, Response, Status};
 
@@ -86,6 +87,14 @@ impl SourcesService {
                 let state = self.changes.group.read(Shard::clone);
                 in_own_task(async move { sources.cover_of_track(&state, track, size).await }).await
             }
+            Some(Selection::Group(artist)) if artist.kind == GroupKind::Artist => {
+                let state = self.changes.read().await;
+                let viewer = browsing_viewer(&state, who, &asked.room)?;
+                in_own_task(
+                    async move { sources.artist_picture(state, viewer, artist, size).await },
+                )
+                .await
+            }
             _ => Err(Rejection::item_unknown(&"such cover").into()),
         }
     }
@@ -143,6 +152,23 @@ impl sources_server::Sources for SourcesService {
             self.change(&who, Kind::ClearDropped(code.to_string())).await?;
         }
         Ok(Response::new(reply))
+    }
+
+    async fn artist(
+        &self,
+        request: Request<ArtistRequest>,
+    ) -> Result<Response<ArtistProfile>, Status> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let Some(artist) = Group::parse(&asked.id).filter(|it| it.kind == GroupKind::Artist) else {
+            return Err(ApiError::Invalid("`id` must be that of an artist".to_owned()).into());
+        };
+        let state = self.changes.read().await;
+        let viewer = browsing_viewer(&state, &who, &asked.room)?;
+        let sources = self.sources.clone();
+        let profile =
+            in_own_task(async move { sources.artist_profile(state, viewer, artist).await });
+        Ok(Response::new(profile.await?))
     }
 
     async fn cover(&self, request: Request<CoverRequest>) -> Result<Response<CoverReply>, Status> {

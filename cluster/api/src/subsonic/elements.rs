@@ -227,7 +227,7 @@ pub(super) fn artist(view: &View, artist: &Credited, style: Style) -> Element {
         Style::Folders => common,
         Style::Tags => common
             .number("albumCount", artist.albums.len())
-            .text_if_any("coverArt", cover_id(artist.cover))
+            .text("coverArt", id.to_string())
             .text("sortName", &artist.credit.sort_name)
             .text("musicBrainzId", &artist.credit.mbid),
     }

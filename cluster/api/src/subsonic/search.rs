@@ -3,12 +3,13 @@
 use std::ops::Range;
 
 use jam_proto::library::{Group, ItemId, Selection};
-use jam_proto::wire::v1::Row;
+use jam_proto::wire::v1::{ArtistRequest, Row};
 use jam_subsonic::Element;
 
 use super::call::{Call, Reply};
 use super::elements::{self, Style};
 use super::failure::Failure;
+use super::index::tags::artist_id;
 use super::lists::{SIZE_MAX, page, song_list};
 use super::view::View;
 
@@ -54,14 +55,37 @@ pub(super) async fn similar_songs(call: &Call, name: &'static str) -> Reply {
     call.show(Box::new(move |view: &View| Ok(song_list(view, &songs, name)))).await
 }
 
-/// Has the similar artists, and no biography.
+/// Has the biography and the similar artists. A picture needs a login, so it has no URL here: apps use the artist's `coverArt`.
 pub(super) async fn artist_info(call: &Call, style: Style) -> Reply {
     let (_, artists) = similar(call, COUNT_DEFAULT).await?;
+    let mut biography = String::new();
+    if let Some(id) = call.compute(Box::new(artist_of)).await? {
+        let request = call.request(ArtistRequest { id, ..ArtistRequest::default() });
+        match call.services().sources.artist(request).await {
+            // Apps show it as HTML.
+            Ok(profile) => biography = profile.into_inner().biography.replace('<', "&lt;"),
+            // The catalog has no artist for songs without one.
+            Err(status) if status.code() == tonic::Code::NotFound => {}
+            Err(status) => return Err(status.into()),
+        }
+    }
     let info = move |view: &View| {
-        let info = Element::new().list("similarArtist", elements::artists(view, &artists, style));
+        let info = Element::new()
+            .prose_if_any("biography", biography)
+            .list("similarArtist", elements::artists(view, &artists, style));
         Ok(info.named(style.pick("artistInfo", "artistInfo2")))
     };
     call.show(Box::new(info)).await
+}
+
+/// The id of the artist that a request names, or of the first one of its album or song.
+fn artist_of(view: &View) -> Result<Option<String>, Failure> {
+    let id = view.parameters.required("id")?;
+    let named = view.artist(id).map(|it| artist_id(it.credit.key).to_string());
+    let of_album = || Some(view.album(id)?.row.artists.first()?.id.clone());
+    let of_song =
+        || Some(artist_id(view.item(id).ok()?.details().artists.first()?.key).to_string());
+    Ok(named.or_else(of_album).or_else(of_song))
 }
 
 /// Songs, and the keys of artists.

@@ -9,6 +9,7 @@
 //! A source may also be a Subsonic server (`remote`).
 
 mod arrivals;
+mod artists;
 mod batch;
 mod claim;
 mod compare;

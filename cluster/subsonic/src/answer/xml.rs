@@ -13,7 +13,7 @@ pub(super) fn document(name: &str, root: &Element) -> String {
 
 fn write_element(out: &mut String, name: &str, element: &Element) {
     let is_attribute = |(name, value): &&(&str, Value)| {
-        *name != CONTENT && !matches!(value, Value::Child(_) | Value::List(_))
+        *name != CONTENT && !matches!(value, Value::Prose(_) | Value::Child(_) | Value::List(_))
     };
     out.extend(["<", name]);
     for (name, value) in element.0.iter().filter(is_attribute) {
@@ -33,6 +33,7 @@ fn write_element(out: &mut String, name: &str, element: &Element) {
 fn write_value(out: &mut String, name: &str, value: &Value) {
     match value {
         Value::Text(text) => write_text(out, text),
+        Value::Prose(text) => write_element(out, name, &Element::new().text(CONTENT, text)),
         Value::Integer(number) => out.push_str(&number.to_string()),
         Value::Decimal(number) => out.push_str(&number.to_string()),
         Value::Flag(flag) => out.push_str(if *flag { "true" } else { "false" }),

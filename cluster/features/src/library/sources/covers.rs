@@ -134,8 +134,18 @@ impl Sources {
 
     pub(super) async fn cover_here(&self, item: ItemId, side: u32) -> Result<CoverReply, ApiError> {
         let (source, _, song) = self.changes.group.read(|state| locate(state, item))?;
+        self.picture_here(source, song.file.unwrap_or_default(), side).await
+    }
+
+    /// The picture at a file's `cover_path`, or else that in its tags. The high half of its stamp tells versions of the first apart.
+    pub(super) async fn picture_here(
+        &self,
+        source: SourceId,
+        file: ItemFile,
+        size: u32,
+    ) -> Result<CoverReply, ApiError> {
         let folder = self.folder_of(source).ok_or_else(not_responding)?;
-        let file = song.file.unwrap_or_default();
+        let side = side(size);
         let key = key(source, &file, side);
         let make = async {
             let _permit = self.thumbnails.from_folders.acquire().await;

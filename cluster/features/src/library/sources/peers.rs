@@ -11,8 +11,8 @@ use jam_proto::library::ItemId;
 use jam_proto::wire::peer::v1::source_files_client::SourceFilesClient;
 use jam_proto::wire::peer::v1::source_files_server::{SourceFiles, SourceFilesServer};
 use jam_proto::wire::peer::v1::{
-    CopiedItem, CopyProgress, ScanReportRequest, ScanReports, SoundChunk, SoundRequest, SourceItem,
-    SourceItems,
+    ArtistFiles, ArtistFilesRequest, CopiedItem, CopyProgress, ScanReportRequest, ScanReports,
+    SoundChunk, SoundRequest, SourceItem, SourceItems,
 };
 use jam_proto::wire::v1::{CoverReply, SongLyrics};
 use jam_world::World;
@@ -124,6 +124,13 @@ impl SourceFiles for Service {
         request: Request<SourceItem>,
     ) -> Result<Response<SongLyrics>, Status> {
         Ok(Response::new(self.0.lyrics_here(ItemId(self.admit(request)?.item)).await?))
+    }
+
+    async fn read_artist(
+        &self,
+        request: Request<ArtistFilesRequest>,
+    ) -> Result<Response<ArtistFiles>, Status> {
+        Ok(Response::new(self.0.artist_files_here(self.admit(request)?).await?))
     }
 
     async fn report_scans(
