@@ -1,9 +1,9 @@
 //! What must hold for any input to the node's private parsers. The fuzz targets call these checks.
 
 use jam_engine::error::api_error::ApiError;
-use jam_features::library::catalog::Query;
+use jam_features::library::catalog::{Query, check_rules};
 use jam_people::parse_code;
-use jam_proto::wire::v1::BrowseRequest;
+use jam_proto::wire::v1::{BrowseRequest, SmartRules};
 use prost::Message;
 
 /// An encoded `BrowseRequest` is refused as invalid, or is within the limits.
@@ -16,6 +16,20 @@ pub fn list_query(bytes: &[u8]) {
             assert!(how.year_max == 0 || how.year_min <= how.year_max);
         }
         Err(error) => assert!(matches!(error, ApiError::Invalid(_))),
+    }
+}
+
+/// Encoded `SmartRules` are refused as invalid, or are within the limits.
+pub fn smart_rules(bytes: &[u8]) {
+    let Ok(rules) = SmartRules::decode(bytes) else { return };
+    match check_rules(&rules) {
+        Ok(()) => {
+            assert!(rules.rules.len() <= 200 && rules.order.len() <= 6 && rules.limit <= 100_000)
+        }
+        Err(error) => {
+            assert!(matches!(error, ApiError::Invalid(_)));
+            assert!(!error.to_string().contains(char::is_control));
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
+use jam_features::library::catalog::SmartLists;
 use jam_features::library::changes::Changes;
 use jam_features::library::playlists::PlaylistService;
 use jam_features::library::playlists::social::SocialService;
@@ -16,10 +17,12 @@ impl Parts {
         &self,
         joined: &Joined,
         changes: &Changes,
+        smart: &SmartLists,
         routes: &mut Routes,
     ) -> Arc<PlaylistService> {
         let service = Arc::new(PlaylistService {
             changes: changes.clone(),
+            smart: smart.clone(),
             applied: self.applied.playlists(),
             intake: joined.intake.subscribe(),
             importing: Arc::default(),

@@ -3,6 +3,7 @@
 mod addresses;
 mod app;
 mod browsing;
+mod collection;
 mod moving;
 mod personal;
 mod rooms;

@@ -44,6 +44,22 @@ struct Chunk {
 }
 
 impl Entries {
+    /// Much faster than inserting each. No id may come twice.
+    pub(crate) fn from_distinct(entries: &[Entry]) -> Self {
+        let mut all = Self::default();
+        let mut chunk_of = Vec::with_capacity(entries.len());
+        for (key, part) in (1_u64..).zip(entries.chunks(CHUNK_MAX)) {
+            chunk_of.extend(part.iter().map(|entry| (entry.id, key)));
+            all.chunks.push(Chunk { key, entries: Arc::new(part.to_vec()) });
+            all.last_chunk = key;
+        }
+        // The map is built fastest in the order of its keys.
+        chunk_of.sort_unstable();
+        all.chunk_of.extend(chunk_of);
+        all.length_ms = entries.iter().map(|entry| u64::from(entry.length_ms)).sum();
+        all
+    }
+
     /// How many there are.
     pub fn len(&self) -> usize {
         self.chunk_of.len()

@@ -7,6 +7,7 @@ use super::entries::{Entries, Entry};
 use super::ids::Visibility;
 use crate::author::User;
 use crate::library::{ItemId, PlaylistId, SourceId};
+use crate::wire::v1::SmartRules;
 
 /// How many removed entries can still serve as a position.
 const REMOVED_MAX: usize = 128;
@@ -38,6 +39,9 @@ pub struct Playlist {
     pub changed_unix: i64,
     /// Its songs.
     pub entries: Entries,
+    /// Makes it a smart playlist. The state then has no entries for it: a node derives them for each reader.
+    #[doc(hidden)]
+    pub rules: Option<Arc<SmartRules>>,
     pub(crate) last_entry: u32,
     /// Everybody who has added an entry; `None`: forgotten.
     pub(crate) contributors: Arc<Vec<Option<User>>>,
@@ -60,6 +64,7 @@ impl Playlist {
             created_unix: now_unix,
             changed_unix: now_unix,
             entries: Entries::default(),
+            rules: None,
             last_entry: 0,
             contributors: Arc::default(),
             removed: VecDeque::new(),
@@ -79,6 +84,25 @@ impl Playlist {
     /// Who added an entry; `None`: somebody who was forgotten.
     pub fn added_by(&self, entry: &Entry) -> Option<&User> {
         self.contributors.get(entry.contributor as usize)?.as_ref()
+    }
+
+    /// A smart playlist with the songs that a node has found for it, each with a distinct entry id and its length.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_songs(&self, songs: &[(u32, ItemId, u32)]) -> Self {
+        let added_unix = self.created_unix;
+        let entry = |&(id, item, length_ms): &(u32, ItemId, u32)| Entry {
+            id,
+            item,
+            added_unix,
+            length_ms,
+            contributor: 0,
+        };
+        Self {
+            entries: Entries::from_distinct(&Vec::from_iter(songs.iter().map(entry))),
+            contributors: Arc::new(vec![Some(self.owner.clone())]),
+            ..self.clone()
+        }
     }
 
     /// Adds songs, given with their lengths, under the date of the last change.

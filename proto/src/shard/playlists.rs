@@ -1,6 +1,6 @@
 //! Applies changes of playlists and likes.
 //!
-//! Each change answers with its revision. `create` also answers with the playlist's id, and the others with an [`Edited`].
+//! Each change answers with its revision. `create` and `save_smart` also answer with the playlist's id, and the others with an [`Edited`].
 
 mod access;
 mod entries;
@@ -12,6 +12,7 @@ mod mirrors;
 mod play_queue;
 mod ratings;
 mod settings;
+mod smart;
 
 use std::sync::Arc;
 
@@ -80,6 +81,7 @@ impl Shard {
             let value = match kind {
                 Kind::Create(create) => shard.create_playlist(create, &edit).map(|()| edit.id.0),
                 Kind::Configure(settings) => shard.configure_playlist(settings, &edit).map(|()| 0),
+                Kind::SaveSmart(save) => shard.save_smart_playlist(save, &edit).map(|()| edit.id.0),
                 Kind::Delete(_) => shard.delete_playlist(&edit).map(|()| 0),
                 Kind::SavePlayQueue(queue) => shard.save_play_queue(queue, &edit.user).map(|()| 0),
                 Kind::Add(add) => shard

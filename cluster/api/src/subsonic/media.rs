@@ -4,7 +4,7 @@ use axum::response::IntoResponse;
 use http::header;
 use http::request::Parts;
 use jam_features::library::rows;
-use jam_proto::library::Selection;
+use jam_proto::library::{Group, GroupKind, Selection};
 use jam_proto::wire::v1::{CoverReply, CoverRequest, SongLyrics};
 use jam_search::fold;
 use jam_subsonic::Element;
@@ -46,10 +46,20 @@ pub(super) async fn download(call: &Call, head: &Parts) -> Reply {
 
 pub(super) async fn cover(call: &Call) -> Reply {
     let size = call.parameters.decimal("size")?.unwrap_or(0.0) as u32;
-    let cover = call.compute(Box::new(cover_of)).await?;
-    let request = call.request(CoverRequest { cover, size, ..CoverRequest::default() });
-    let CoverReply { media_type, data } =
-        call.services().sources.cover(request).await?.into_inner();
+    let request =
+        |cover: String| call.request(CoverRequest { cover, size, ..CoverRequest::default() });
+    let sources = &call.services().sources;
+    let id = call.parameters.required("id")?;
+    let is_artist = Group::parse(id).is_some_and(|it| it.kind == GroupKind::Artist);
+    let picture = if is_artist { sources.cover(request(id.to_owned())).await.ok() } else { None };
+    let found = match picture {
+        Some(picture) => picture,
+        None => {
+            let cover = call.compute(Box::new(cover_of)).await?;
+            sources.cover(request(cover)).await?
+        }
+    };
+    let CoverReply { media_type, data } = found.into_inner();
     let headers = [
         (header::CONTENT_TYPE, media_type.as_str()),
         (header::CACHE_CONTROL, "private, max-age=600"),
@@ -58,16 +68,12 @@ pub(super) async fn cover(call: &Call) -> Reply {
     Ok((headers, data).into_response())
 }
 
-/// Some apps send the id of an album or an artist instead of its `coverArt`.
+/// Some apps send the id of an album instead of its `coverArt`. An artist without a picture has the cover of one of their albums.
 fn cover_of(view: &View) -> Result<String, Failure> {
     let id = view.parameters.required("id")?;
     if let Some(Selection::Playlist(id)) = Selection::parse(id) {
-        return Ok(rows::playlist(
-            &view.state,
-            &view.viewer,
-            view.state.playlist_for(&view.user, id)?,
-        )
-        .cover);
+        let list = view.filled(view.state.playlist_for(&view.user, id)?);
+        return Ok(rows::playlist(&view.state, &view.viewer, &list).cover);
     }
     let album = view.album(id).map(|album| album.row.cover.clone());
     Ok(album.or_else(|| Some(cover_id(view.artist(id)?.cover))).unwrap_or_else(|| id.to_owned()))

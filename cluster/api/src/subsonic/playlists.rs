@@ -1,6 +1,7 @@
 //! Playlists. The protocol names entries by position, among those that the caller sees; all others stay untouched.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
 use jam_features::library::rows;
 use jam_proto::command::Rejection;
@@ -31,7 +32,7 @@ pub(super) fn list(view: &View) -> Answer {
     let mut lists = view.state.playlists_listed_for(&view.user);
     lists.sort_by_cached_key(|list| fold(&list.name));
     let mut all = rooms::list(view);
-    all.extend(lists.into_iter().map(|list| describe(view, list)));
+    all.extend(lists.into_iter().map(|list| describe(view, &view.filled(list))));
     Ok(Element::new().list("playlist", all).named("playlists"))
 }
 
@@ -39,7 +40,7 @@ pub(super) fn show(view: &View, id: &str) -> Answer {
     if let Some(code) = rooms::code_of(id) {
         return rooms::show(view, &code);
     }
-    let list = find(view, id)?;
+    let list = &view.filled(find(view, id)?);
     let songs: Vec<_> = list.entries.iter().map(|entry| entry.item).collect();
     Ok(describe(view, list).list("entry", elements::songs(view, &songs)).named("playlist"))
 }
@@ -131,7 +132,7 @@ async fn edit(
 }
 
 fn plan_update(view: &View) -> Result<Edit, Failure> {
-    let list = find(view, view.parameters.required("playlistId")?)?;
+    let list = &view.filled(find(view, view.parameters.required("playlistId")?)?);
     let (seen, indexes) =
         (seen(view, list), view.parameters.numbers::<usize>("songIndexToRemove")?);
     let remove: Option<Vec<u32>> = indexes.iter().map(|at| Some(seen.get(*at)?.0)).collect();
@@ -147,7 +148,7 @@ fn plan_update(view: &View) -> Result<Edit, Failure> {
 
 /// Songs that stay keep their entries, and so who added them and when.
 fn plan_rewrite(view: &View) -> Result<Edit, Failure> {
-    let list = find(view, view.parameters.required("playlistId")?)?;
+    let list = &view.filled(find(view, view.parameters.required("playlistId")?)?);
     let mut edit = Edit { settings: changed_settings(view, list)?, ..Edit::default() };
     let (seen, mut unused) = (seen(view, list), BTreeMap::<ItemId, VecDeque<usize>>::new());
     for (at, (_, item)) in seen.iter().enumerate() {
@@ -189,9 +190,9 @@ fn song_ids(view: &View, name: &str) -> Result<Vec<String>, Failure> {
     ids.into_iter().map(|id| view.track_of(id).map(|_| id.to_owned())).collect()
 }
 
-fn find<'a>(view: &'a View, id: &str) -> Result<&'a Playlist, Failure> {
+fn find<'a>(view: &'a View, id: &str) -> Result<&'a Arc<Playlist>, Failure> {
     match Selection::parse(id) {
-        Some(Selection::Playlist(id)) => Ok(view.state.playlist_for(&view.user, id)?.as_ref()),
+        Some(Selection::Playlist(id)) => Ok(view.state.playlist_for(&view.user, id)?),
         _ => Err(Failure::not_found("playlist")),
     }
 }
@@ -203,16 +204,19 @@ fn seen(view: &View, list: &Playlist) -> Vec<(u32, ItemId)> {
 
 fn describe(view: &View, list: &Playlist) -> Element {
     let row = rows::playlist(&view.state, &view.viewer, list);
+    let is_smart = list.rules.is_some();
+    // Apps reload a playlist when this is newer than their copy, and the songs of a smart one may change at any time.
+    let changed_unix = if is_smart { view.now_unix } else { list.changed_unix };
     Element::new()
         .text("id", row.id)
         .text("name", row.title)
         .text("comment", &list.description)
         .text("owner", row.artist)
         .flag("public", list.visibility == Visibility::Public)
-        .flag("readonly", !list.has_member(&view.user))
+        .flag("readonly", is_smart || !list.has_member(&view.user))
         .number("songCount", seen(view, list).len())
         .number("duration", elements::seconds(row.length_ms))
         .time("created", Some(list.created_unix))
-        .time("changed", Some(list.changed_unix))
+        .time("changed", Some(changed_unix))
         .text_if_any("coverArt", row.cover)
 }

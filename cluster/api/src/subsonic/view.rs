@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-use jam_features::library::catalog::is_listed;
+use jam_features::library::catalog::{SmartLists, is_listed};
 use jam_features::library::encodings;
 use jam_people::Requester;
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
 use jam_proto::ids::TrackId;
 use jam_proto::library::{Group, GroupKind, Item, ItemId, Selection, SourceId, Viewer};
-use jam_proto::playlists::{Mark, Ratings, Subject, User};
+use jam_proto::playlists::{Mark, Playlist, Ratings, Subject, User};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_subsonic::Parameters;
@@ -28,6 +28,7 @@ pub(super) struct View {
     pub parameters: Arc<Parameters>,
     pub now: SharedTime,
     pub now_unix: i64,
+    smart: SmartLists,
     indexes: Arc<Indexes>,
     index: OnceLock<Arc<Index>>,
     stars: OnceLock<BTreeMap<Group, i64>>,
@@ -51,6 +52,7 @@ impl Played {
 impl View {
     pub fn new(
         state: Shard,
+        smart: SmartLists,
         who: &Requester,
         parameters: Arc<Parameters>,
         indexes: Arc<Indexes>,
@@ -67,6 +69,7 @@ impl View {
             parameters,
             now,
             now_unix,
+            smart,
             indexes,
             index,
             stars,
@@ -138,6 +141,11 @@ impl View {
 
     pub fn usable(&self, id: ItemId) -> Option<&Arc<Item>> {
         self.state.library().item(id).filter(|item| self.state.may_use(&self.viewer, item))
+    }
+
+    /// With its songs, also if it is a smart playlist. This may look at every item.
+    pub fn filled(&self, list: &Arc<Playlist>) -> Arc<Playlist> {
+        self.smart.filled(&self.state, &self.viewer, list)
     }
 
     pub fn item_of(&self, track: TrackId) -> Option<&Arc<Item>> {

@@ -28,7 +28,7 @@ use tonic::{Request, Response, Status};
 
 pub use self::artists::{IGNORED_ARTICLES, main_artists, sort_key};
 pub use self::groups::{changes_lists, group_row, is_listed};
-pub use self::lists::{Lists, Query};
+pub use self::lists::{Lists, Query, SmartLists, check_rules};
 use self::search::{Asker, Searcher};
 use super::changes::{Changes, browsing_viewer};
 use super::rows;
@@ -45,13 +45,16 @@ pub struct CatalogService {
     changes: Changes,
     searcher: Arc<Mutex<Searcher>>,
     pub lists: Arc<Lists>,
+    pub smart: SmartLists,
     listings: Arc<Semaphore>,
 }
 
 impl CatalogService {
     pub fn new(changes: Changes) -> Arc<Self> {
         let listings = Arc::new(Semaphore::new(LISTINGS_MAX));
-        Arc::new(Self { changes, listings, searcher: Arc::default(), lists: Arc::default() })
+        let lists = Arc::<Lists>::default();
+        let smart = SmartLists::new(lists.clone(), changes.world.clone());
+        Arc::new(Self { changes, listings, searcher: Arc::default(), lists, smart })
     }
 
     /// Indexes changes as they come, so that the next search has little left to do.
@@ -133,11 +136,15 @@ impl Catalog for CatalogService {
         }
         let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
         let now = Instant::now();
+        let smart = self.smart.clone();
         let listing = self.with(&self.searcher, move |searcher, state| {
             let room = RoomCode::parse(&request.room).ok();
             let extras = extras::extras(state, &viewer, room.as_ref(), &request);
             let asker = Asker { state, viewer: &viewer, name: &request.user, now };
-            searcher.search(asker, &request, &extras, page(request.offset, request.limit))
+            let mut found =
+                searcher.search(asker, &request, &extras, page(request.offset, request.limit));
+            found.rows.iter_mut().for_each(|row| smart.complete(state, &viewer, row));
+            found
         });
         Ok(Response::new(listing.await?))
     }
@@ -162,10 +169,12 @@ impl Catalog for CatalogService {
             return Err(invalid(format!("ask for {ROWS_MAX} ids at most")));
         }
         let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
+        let smart = self.smart.clone();
         let rows = self.with_lists(move |lists, state| {
             let ids = request.ids.iter().filter_map(|id| Selection::parse(id));
-            let rows: Vec<_> =
+            let mut rows: Vec<_> =
                 ids.clone().filter_map(|id| row(lists, state, &who, &viewer, id)).collect();
+            rows.iter_mut().for_each(|row| smart.complete(state, &viewer, row));
             let only = ids.take(1).find(|_| rows.is_empty() && request.ids.len() == 1);
             only.and_then(|id| state.restriction_in(&viewer, id)).map_or(Ok(rows), Err)
         });

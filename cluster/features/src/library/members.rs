@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use jam_proto::ids::RoomCode;
 use jam_proto::library::{Library, Viewer};
 use jam_proto::order::{List, Slot};
-use jam_proto::playlists::User;
+use jam_proto::playlists::{Playlist, User};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ListPlan;
 
@@ -22,7 +22,7 @@ const CACHED_SONGS_MIN: usize = 200;
 #[derive(Default)]
 pub struct Members {
     cache: Mutex<Cache>,
-    lists: Arc<Lists>,
+    pub(super) lists: Arc<Lists>,
 }
 
 #[derive(Default)]
@@ -126,7 +126,12 @@ impl Cache {
 /// 0 unless the list is a playlist that its author can still read, or is filtered by their likes or ratings.
 pub(super) fn playlist_revision(state: &Shard, room: &RoomCode, list: &List) -> u64 {
     let own = filtering_user(list).map_or(0, |user| state.playlists().revision_for(&user));
-    own + playlist_of(state, room, list).map_or(0, |playlist| playlist.revision)
+    let revision = |playlist: &Playlist| match playlist.rules {
+        // This covers the playlist, and the likes and ratings that its rules may use.
+        Some(_) => state.playlists().revision_for(&playlist.owner),
+        None => playlist.revision,
+    };
+    own + playlist_of(state, room, list).map_or(0, revision)
 }
 
 fn filtering_user(list: &List) -> Option<User> {

@@ -26,6 +26,7 @@ use tonic::{Request, Response, Status};
 
 use self::edits::Change;
 use self::reader::Reader;
+use super::catalog::SmartLists;
 use super::changes::Changes;
 
 const WAIT_MS_DEFAULT: u32 = 2_000;
@@ -37,6 +38,7 @@ type Reply<T> = Result<Response<T>, Status>;
 /// Playlists, likes and follows.
 pub struct PlaylistService {
     pub changes: Changes,
+    pub smart: SmartLists,
     /// The revision of the playlists that this node has applied.
     pub applied: watch::Receiver<u64>,
     pub intake: watch::Receiver<Intake>,
@@ -52,7 +54,7 @@ impl PlaylistService {
         look: fn(&Reader, Asked) -> Result<T, ApiError>,
     ) -> Reply<T> {
         let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
-        let reader = Reader::new(self.changes.read().await, &who, &user);
+        let reader = Reader::new(self.changes.read().await, &self.smart, &who, &user);
         Ok(Response::new(self.changes.compute(move || look(&reader, asked)).await??))
     }
 
@@ -64,7 +66,7 @@ impl PlaylistService {
     ) -> Result<(Answer, Reader), ApiError> {
         let (user, request) = change.sender();
         let (caller, user) = (self.changes.caller(&who, user, request)?, user.to_owned());
-        let reader = Reader::new(self.changes.current().await?, &who, &user);
+        let reader = Reader::new(self.changes.current().await?, &self.smart, &who, &user);
         // A repeat gets its first answer, also if what it names is gone by now.
         if let Some(first) = reader.state.answer_to(&caller) {
             return Ok((first, reader));
@@ -83,7 +85,7 @@ impl PlaylistService {
             changes.try_out(reader.state, op.clone()).map(|_| op)
         };
         let answer = self.changes.propose(self.changes.compute(prepare).await??).await?;
-        Ok((answer, Reader::new(self.changes.group.read(Shard::clone), &who, &user)))
+        Ok((answer, Reader::new(self.changes.group.read(Shard::clone), &self.smart, &who, &user)))
     }
 
     async fn edit(
@@ -95,7 +97,7 @@ impl PlaylistService {
             .commit(Requester::of(request.extensions()), Box::new(request.into_inner()))
             .await?;
         let Edited { count, first_entry, .. } = Edited::from_answer(answer);
-        let playlist = reader.playlist(&playlist).ok().map(|list| reader.describe(&list));
+        let playlist = self.describe_changed(reader, playlist).await?;
         Ok(Response::new(wire::PlaylistEdit {
             playlist,
             count,
@@ -103,6 +105,23 @@ impl PlaylistService {
             revision: answer.revision,
             left_out: 0,
         }))
+    }
+
+    /// `None`: the caller no longer sees it.
+    async fn describe_changed(
+        &self,
+        reader: Reader,
+        id: String,
+    ) -> Result<Option<wire::Playlist>, ApiError> {
+        let Ok(list) = reader.playlist(&id) else { return Ok(None) };
+        if list.rules.is_none() {
+            return Ok(Some(reader.describe(&list)));
+        }
+        // It was changed, so no error may say that it was not.
+        self.changes
+            .compute(move || Some(reader.describe(&list)))
+            .await
+            .map_err(|_| ApiError::Unknown)
     }
 }
 
@@ -129,6 +148,20 @@ impl wire::playlists_server::Playlists for PlaylistService {
             first_entry: count.min(1),
             left_out: in_room.saturating_sub(count),
             revision: answer.revision,
+        }))
+    }
+
+    async fn save_smart(
+        &self,
+        request: Request<wire::SaveSmartPlaylistRequest>,
+    ) -> Reply<wire::PlaylistEdit> {
+        let who = Requester::of(request.extensions());
+        let (answer, reader) = self.commit(who, Box::new(request.into_inner())).await?;
+        let playlist = self.describe_changed(reader, PlaylistId(answer.value).to_string()).await?;
+        Ok(Response::new(wire::PlaylistEdit {
+            playlist,
+            revision: answer.revision,
+            ..Default::default()
         }))
     }
 
@@ -188,7 +221,8 @@ impl wire::playlists_server::Playlists for PlaylistService {
         // A node without a quorum refuses, so that the client moves to one that hears of changes.
         let mut state = self.changes.current().await?;
         loop {
-            let revision = Reader::new(state, &who, &asked.user).revision(&asked.playlist)?;
+            let revision =
+                Reader::new(state, &self.smart, &who, &asked.user).revision(&asked.playlist)?;
             let reply = Response::new(wire::WatchPlaylistsReply { revision });
             if revision > asked.revision {
                 return Ok(reply);

@@ -20,18 +20,21 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use self::cache::Cache;
+use super::catalog::SmartLists;
 use super::queueing::Queueing;
 
 /// The `Radio` service, and the model behind it. Cheap to clone.
 #[derive(Clone)]
 pub struct Recommender {
     queueing: Queueing,
+    smart: SmartLists,
     cache: Arc<Mutex<Option<Cache>>>,
 }
 
 impl Recommender {
     pub fn new(queueing: Queueing) -> Self {
-        Self { queueing, cache: Arc::default() }
+        let smart = SmartLists::new(queueing.members.lists.clone(), queueing.changes.world.clone());
+        Self { queueing, smart, cache: Arc::default() }
     }
 
     /// Works with the model off the threads that serve clients. One computation runs at a time, which bounds their cost.

@@ -1,5 +1,6 @@
 //! Adding, removing and moving entries. Every check comes before the first change.
 
+use super::smart::expect_not_smart;
 use super::{Edit, Edited, expect_at_most};
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -25,7 +26,7 @@ impl Shard {
         add: &log::AddEntries,
         edit: &Edit,
     ) -> Result<Edited, Rejection> {
-        let list = self.expect_editor(edit)?;
+        let list = expect_not_smart(self.expect_editor(edit)?)?;
         expect_assigned(list, &[], add.before)?;
         let songs = self.expect_songs(add.songs.as_ref(), edit)?;
         self.expect_space_in(list, songs.len())?;
@@ -39,7 +40,8 @@ impl Shard {
         remove: &log::RemoveEntries,
         edit: &Edit,
     ) -> Result<u64, Rejection> {
-        expect_assigned(self.expect_editor(edit)?, &remove.entries, 0)?;
+        let list = expect_not_smart(self.expect_editor(edit)?)?;
+        expect_assigned(list, &remove.entries, 0)?;
         Ok(self.take_entries(edit.id, &remove.entries, edit.now_unix))
     }
 
@@ -48,7 +50,8 @@ impl Shard {
         reorder: &log::MoveEntries,
         edit: &Edit,
     ) -> Result<u64, Rejection> {
-        expect_assigned(self.expect_editor(edit)?, &reorder.entries, reorder.before)?;
+        let list = expect_not_smart(self.expect_editor(edit)?)?;
+        expect_assigned(list, &reorder.entries, reorder.before)?;
         let list = self.playlists.list_mut(edit.id);
         list.changed_unix = edit.now_unix;
         Ok(list.reorder(&reorder.entries, reorder.before) as u64)

@@ -3,6 +3,7 @@
 //! One check decides whether an invitation may be sent, shown and accepted, so it ends with its sender's right. One that was withdrawn
 //! or dismissed counts against its sender for a day, so sending it again and again notifies nobody.
 
+use super::smart::expect_not_smart;
 use super::{Edit, expect_at_most, invalid};
 use crate::command::Rejection;
 use crate::denial::Denial;
@@ -227,7 +228,7 @@ impl Shard {
             Offer::Editor(id) => {
                 let edit =
                     Edit { id, user: sender.clone(), viewer: Default::default(), now_unix: 0 };
-                if self.expect_owner(&edit)?.has_member(to) != it.granted {
+                if expect_not_smart(self.expect_owner(&edit)?)?.has_member(to) != it.granted {
                     return Err(invalid("they are an editor of this playlist already"));
                 }
             }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::smart::expect_not_smart;
 use super::{Edit, expect_at_most, invalid};
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -49,6 +50,9 @@ impl Shard {
         let mut added = people(&settings.add_editors)?;
         let removed = people(&settings.remove_editors)?;
         added.retain(|user| !list.has_member(user));
+        if !added.is_empty() {
+            expect_not_smart(list)?;
+        }
         added.iter().try_for_each(|user| self.expect_reachable(user, &edit.user))?;
         expect_at_most(
             list.editors.difference(&removed).count() + added.len(),

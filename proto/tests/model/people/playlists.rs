@@ -3,6 +3,7 @@
 mod duplicates;
 mod inbox;
 mod ratings;
+mod smart;
 mod steps;
 
 use jam_proto::error_code::ErrorCode::{

@@ -18,7 +18,7 @@ use jam_search::fold;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
-use super::lists::Query;
+use super::lists::{Query, SmartLists};
 use super::search::Asker;
 use super::{CatalogService, invalid, page};
 use crate::library::changes::{browsing_viewer, viewer};
@@ -40,6 +40,7 @@ impl Browse for CatalogService {
         };
         let how = asked.arrangement.clone().unwrap_or_default();
         let query = Query::parse(&asked.r#type, &within, &asked.role, &how)?;
+        let query = query.at(self.changes.people.now_unix());
         let found = self.with_lists(move |lists, state| {
             lists.page(state, &viewer, &asked.user, &query, page(asked.offset, asked.limit))
         });
@@ -84,7 +85,8 @@ impl Browse for CatalogService {
     async fn duplicates(&self, request: Request<DuplicatesRequest>) -> Reply<DuplicatesReply> {
         let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
         let viewer = viewer(&self.changes.read().await, &who, "")?;
-        let found = self.with_lists(move |_, state| duplicates(state, &viewer, &asked));
+        let smart = self.smart.clone();
+        let found = self.with_lists(move |_, state| duplicates(&smart, state, &viewer, &asked));
         Ok(Response::new(found.await??))
     }
 }
@@ -119,6 +121,7 @@ fn song_file(state: &Shard, viewer: &Viewer, item: &Item) -> SongFile {
 }
 
 fn duplicates(
+    smart: &SmartLists,
     state: &Shard,
     viewer: &Viewer,
     asked: &DuplicatesRequest,
@@ -140,7 +143,7 @@ fn duplicates(
             }
             Selection::Song(song) => songs.push((id, is_present(state.item_for(viewer, song)?.id))),
             many => {
-                let members = state.members(viewer, many, true);
+                let members = smart.members(state, viewer, many, true);
                 if members.is_empty() {
                     return Err(Rejection::item_unknown(&format!("songs in `{many}`")).into());
                 }

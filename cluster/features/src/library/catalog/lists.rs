@@ -4,6 +4,7 @@
 
 mod personal;
 mod query;
+mod smart;
 mod sort;
 mod table;
 mod visible;
@@ -21,7 +22,8 @@ use jam_proto::wire::v1::{BrowseEntry, BrowsePage, Row};
 
 use self::personal::Personal;
 pub use self::query::Query;
-use self::query::{Contents, Filter, Order};
+use self::query::{Contents, Filter, Moment, Order};
+pub use self::smart::{SmartLists, check_rules};
 use self::sort::{Listed, Sorted, Sorter};
 use self::table::Table;
 use self::visible::Visible;
@@ -48,6 +50,7 @@ struct Generation {
     visible: Cache<(Contents, Audience), Visible>,
     sorted: Cache<(Query, Audience), Sorted>,
     groups: GroupRows,
+    smart: Mutex<smart::Results>,
 }
 
 /// Who may share a result: all with one scope, or one person at one revision of the playlists and likes.
@@ -113,12 +116,17 @@ impl Lists {
         is_first_page: bool,
     ) -> Arc<Sorted> {
         let generation = self.generation(state.library());
+        if let Some(list) = smart::selected(state, viewer, query.contents.within) {
+            let visible = Visible::of_entries(&self.evaluate(state, viewer, list, query.moment));
+            return Arc::new(self.arrange(&generation, state, person, query, &visible));
+        }
         let is_playlist = matches!(query.contents.within, Selection::Playlist(_));
         let audience = |is_personal: bool| -> Audience {
             let own = is_personal.then(|| (User::of(person), state.playlists().revision()));
             (viewer.scope().clone(), own)
         };
-        let key = (query.clone(), audience(is_playlist || query.is_personal()));
+        let timeless = Query { moment: Moment::default(), ..query.clone() };
+        let key = (timeless, audience(is_playlist || query.is_personal()));
         let recounts = is_first_page && query.is_personal();
         if let Some(sorted) = generation.sorted.find(&key).filter(|_| !recounts) {
             return sorted;
@@ -127,21 +135,31 @@ impl Lists {
         let visible = generation.visible.find(&contents);
         let visible =
             visible.unwrap_or_else(|| Arc::new(Visible::new(state, viewer, query.contents)));
-        let is_plain = query.order == Order::Position
-            && !query.is_reversed
-            && query.filter == Filter::default();
-        let sorted = Arc::new(if is_plain {
-            let rows = visible.slots.iter().copied().map(Listed::from).collect();
-            Sorted { rows, initials: Vec::new() }
-        } else {
-            let table = generation.table.get_or_init(|| self.updated_table(state.library()));
-            Sorter::new(table, query, Personal::new(state, person, query)).sort(&visible)
-        });
+        let sorted = Arc::new(self.arrange(&generation, state, person, query, &visible));
         if visible.slots.len() >= CACHED_SONGS_MIN {
             generation.visible.put(contents, visible);
             generation.sorted.put(key, sorted.clone());
         }
         sorted
+    }
+
+    fn arrange(
+        &self,
+        generation: &Generation,
+        state: &Shard,
+        person: &Author,
+        query: &Query,
+        visible: &Visible,
+    ) -> Sorted {
+        let is_plain = query.order == Order::Position
+            && !query.is_reversed
+            && query.filter == Filter::default();
+        if is_plain {
+            let rows = visible.slots.iter().copied().map(Listed::from).collect();
+            return Sorted { rows, initials: Vec::new() };
+        }
+        let table = generation.table.get_or_init(|| self.updated_table(state.library()));
+        Sorter::new(table, query, Personal::new(state, person, query)).sort(visible)
     }
 
     fn updated_table(&self, library: &Library) -> Arc<Table> {

@@ -62,7 +62,7 @@ pub fn plain_name(name: &str) -> String {
 }
 
 /// The folded forms that other files may have of a name, and its own. Folding drops `&` and `+`.
-pub(super) fn spellings(name: &str) -> BTreeSet<String> {
+pub(crate) fn spellings(name: &str) -> BTreeSet<String> {
     let mut all = BTreeSet::new();
     for folded in [fold(name), fold(&name.replace(['&', '+'], " and ")), plain_name(name)] {
         let bare = without_article(&folded);

@@ -2,6 +2,7 @@
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::command::Rejection;
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{PlaylistId, Selection};
 use jam_proto::playlists::{BATCH_MAX, LIKES, User};
 use jam_proto::time::SharedTime;
@@ -11,6 +12,7 @@ use log::playlist_change::Kind;
 
 use super::reader::{Reader, not_an_id, playlist_id};
 use super::room_songs;
+use crate::library::catalog::check_rules;
 
 /// The playlist, and what to do with it.
 pub(super) type ForLog = Result<(PlaylistId, Kind), ApiError>;
@@ -45,6 +47,34 @@ impl Change for wire::CreatePlaylistRequest {
         };
         let create = log::CreatePlaylist { settings: Some(settings), songs: Some(songs) };
         Ok((PlaylistId(rand::random()), Kind::Create(create)))
+    }
+}
+
+impl Change for wire::SaveSmartPlaylistRequest {
+    fn sender(&self) -> (&str, &str) {
+        (&self.user, &self.request)
+    }
+
+    fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
+        let needed = FeatureLevel::COLLECTION;
+        let in_force = reader.state.level();
+        if in_force < needed {
+            return Err(ApiError::LevelNeeded { command: "a smart playlist", needed, in_force });
+        }
+        let Self { playlist, name, description, visibility, rules, .. } = *self;
+        let rules =
+            rules.ok_or_else(|| ApiError::Invalid("a smart playlist needs `rules`".to_owned()))?;
+        check_rules(&rules)?;
+        let is_new = playlist.is_empty();
+        let id = if is_new { PlaylistId(rand::random()) } else { playlist_id(&playlist)? };
+        let settings = log::PlaylistSettings {
+            name: name.map(|name| name.trim().to_owned()),
+            description: description.map(|text| text.replace("\r\n", "\n")),
+            visibility,
+            ..Default::default()
+        };
+        let save = log::SaveSmartPlaylist { is_new, settings: Some(settings), rules: Some(rules) };
+        Ok((id, Kind::SaveSmart(save)))
     }
 }
 
@@ -133,7 +163,7 @@ pub(super) fn songs(reader: &Reader, ids: &[String]) -> Result<log::SongList, Ap
                 return Err(not_an_id(id, "a song, an album, an artist or a playlist"));
             }
             None | Some(Selection::Playlist(_)) => {
-                let list = reader.playlist(id)?;
+                let list = reader.filled(&reader.playlist(id)?);
                 songs.items.extend(
                     list.entries.iter().filter_map(|it| reader.usable(it.item)).map(|it| it.id.0),
                 );

@@ -14,7 +14,6 @@ use jam_proto::wire::v1::{self as wire, Row};
 use super::edits::{Change, ForLog, songs};
 use super::reader::{Reader, expect_one_page, not_an_id, page_size};
 use crate::library::catalog::group_row;
-use crate::library::rows;
 
 /// A caller's marks by their current ids. Renames can make one album or artist out of several that were saved.
 type Marks<'a> = BTreeMap<Mark, Vec<(&'a Mark, &'a Marked)>>;
@@ -147,10 +146,7 @@ pub(super) fn row(reader: &Reader, mark: &Mark) -> Row {
             Some(Row { title: reader.state.name_of(user).to_owned(), ..bare.clone() })
         }
         Mark::Group(group) => group_row(&reader.state, &reader.viewer, *group),
-        _ => reader
-            .playlist(&bare.id)
-            .ok()
-            .map(|list| rows::playlist(&reader.state, &reader.viewer, &list)),
+        _ => reader.playlist(&bare.id).ok().map(|list| reader.playlist_row(&list)),
     };
     row.unwrap_or_else(|| Row {
         title: format!("Unavailable {}", mark.kind()),

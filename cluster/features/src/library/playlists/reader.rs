@@ -11,6 +11,8 @@ use jam_proto::playlists::{Entry, LIKES, Mark, Playlist, User};
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::{self as wire, Link, Row};
 
+use crate::library::catalog::SmartLists;
+use crate::library::details::hash;
 use crate::library::{encodings, rows};
 
 const PAGE_DEFAULT: usize = 50;
@@ -21,13 +23,24 @@ pub(crate) struct Reader {
     pub state: Shard,
     pub user: User,
     pub viewer: Viewer,
+    smart: SmartLists,
 }
 
 impl Reader {
     /// `name` counts only without a login.
-    pub fn new(state: Shard, who: &Requester, name: &str) -> Self {
+    pub fn new(state: Shard, smart: &SmartLists, who: &Requester, name: &str) -> Self {
         let user = User::new(who.person(), name);
-        Self { viewer: state.viewer(who.person(), who.operates(&state), None), user, state }
+        let viewer = state.viewer(who.person(), who.operates(&state), None);
+        Self { state, user, viewer, smart: smart.clone() }
+    }
+
+    /// With its songs, also if it is a smart playlist. This may look at every item, as do the methods that describe a playlist.
+    pub(super) fn filled(&self, list: &Arc<Playlist>) -> Arc<Playlist> {
+        self.smart.filled(&self.state, &self.viewer, list)
+    }
+
+    pub(super) fn playlist_row(&self, list: &Arc<Playlist>) -> Row {
+        self.smart.row(&self.state, &self.viewer, list)
     }
 
     /// The playlist with this id, or the caller's likes.
@@ -61,11 +74,11 @@ impl Reader {
         &self,
         asked: wire::ShowPlaylistRequest,
     ) -> Result<wire::PlaylistPage, ApiError> {
-        let list = self.playlist(&asked.playlist)?;
+        let list = self.filled(&self.playlist(&asked.playlist)?);
         let page = list.entries.starting_at(asked.offset as usize).take(page_size(asked.limit));
         Ok(wire::PlaylistPage {
             entries: page.map(|entry| self.entry(&list, entry)).collect(),
-            playlist: Some(self.describe(&list)),
+            playlist: Some(self.describe_filled(&list)),
             total: list.entries.len() as u32,
         })
     }
@@ -90,7 +103,11 @@ impl Reader {
         })
     }
 
-    pub(super) fn describe(&self, list: &Playlist) -> wire::Playlist {
+    pub(super) fn describe(&self, list: &Arc<Playlist>) -> wire::Playlist {
+        self.describe_filled(&self.filled(list))
+    }
+
+    fn describe_filled(&self, list: &Playlist) -> wire::Playlist {
         let link =
             |user: &User| Link { id: user.to_string(), name: self.state.name_of(user).to_owned() };
         let role = match list.has_member(&self.user) {
@@ -109,6 +126,10 @@ impl Reader {
             followed: self.state.playlists().has_mark(&self.user, &Mark::Playlist(list.id)),
             revision: list.revision,
             changed_unix: list.changed_unix,
+            smart: list.rules.is_some(),
+            // Rules can name restricted music, and tell the owner's ratings and plays of the rows.
+            rules: list.rules.as_deref().filter(|_| list.owner == self.user).cloned(),
+            digest: if list.rules.is_some() { digest(list) } else { String::new() },
         }
     }
 
@@ -182,6 +203,11 @@ impl Reader {
             path: path.unwrap_or_default(),
         }
     }
+}
+
+fn digest(list: &Playlist) -> String {
+    let items: Vec<u8> = list.entries.iter().flat_map(|entry| entry.item.0.to_le_bytes()).collect();
+    format!("{:016x}", hash(&[&items]))
 }
 
 /// The id of a playlist that can be edited.

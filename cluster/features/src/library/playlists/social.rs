@@ -49,7 +49,7 @@ impl SocialService {
         let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
         expect_account(&who)?;
         let changes = &self.playlists.changes;
-        let reader = Reader::new(changes.read().await, &who, "");
+        let reader = Reader::new(changes.read().await, &self.playlists.smart, &who, "");
         let turn = self.queries.clone().acquire_owned().await;
         let now_unix = changes.world.clock.unix_secs();
         let work = move || {

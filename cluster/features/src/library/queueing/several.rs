@@ -28,12 +28,20 @@ pub(super) fn start(
     viewer: &Viewer,
     request: &QueueRequest,
     queue: &QueueItem,
+    now_unix: i64,
 ) -> Result<Start, ApiError> {
     let (code, by) = (RoomCode::parse(&request.room)?, Author::new(viewer.person(), &request.user));
     state.may_enter(by.id(), &code)?;
     let seed = if request.shuffle { seed(&request.request) } else { 0 };
     let mut list = List::new(plan(request)?, by, seed, 0);
     let selection = Selection::parse(&list.plan.selection);
+    if let Some(Selection::Playlist(id)) = selection
+        && state.playlist_seen_by(viewer, id).is_some_and(|it| it.rules.is_some())
+    {
+        // Only nodes know the songs of a smart playlist, as of any list with an arrangement.
+        list.plan.arrangement.get_or_insert_default();
+        list.plan.started_unix = u32::try_from(now_unix).unwrap_or(u32::MAX);
+    }
     let all = members.of(state, &code, &list, seed == 0);
     expect_offered(state, viewer, &state.list_viewer(&code, &list), request, &all)?;
     let first = first_key(state, viewer, request, &all)?;

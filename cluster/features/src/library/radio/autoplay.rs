@@ -22,6 +22,7 @@ use super::picking::{Criteria, recent_entries};
 use super::reasons::Basis;
 use super::similar::seeds;
 use super::{Recommender, tastes};
+use crate::library::catalog::SmartLists;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// After a round that found no song.
@@ -107,7 +108,8 @@ impl Picker {
             return Ok(false);
         }
         let present = self.present(&state, &room, now);
-        match changes.compute(move || criteria(&state, &room, &present, now)).await? {
+        let smart = self.recommender.smart.clone();
+        match changes.compute(move || criteria(&smart, &state, &room, &present, now)).await? {
             Some(criteria) => Ok(self.recommender.queue_pick(None, criteria).await?.is_some()),
             None => Ok(false),
         }
@@ -128,6 +130,7 @@ impl Picker {
 
 /// `None`: the room gets no pick now.
 fn criteria(
+    smart: &SmartLists,
     state: &Shard,
     room: &Room,
     present: &BTreeSet<Author>,
@@ -141,7 +144,7 @@ fn criteria(
     let seed = radio.station.as_ref().and_then(|station| Selection::parse(&station.seed));
     let seed = seed.filter(|seed| *seed != Selection::Library);
     // A radio whose seed was deleted continues like autoplay.
-    let taste = match seed.and_then(|seed| seeds(state, &viewer, seed).ok()) {
+    let taste = match seed.and_then(|seed| seeds(smart, state, &viewer, seed).ok()) {
         Some(items) => (Taste::of(items.iter().map(|item| item.id.0)), Basis::Seed),
         None => taste_in_turn(state, &recent_entries(room, now), present, radio.picks),
     };

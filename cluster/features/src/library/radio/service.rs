@@ -22,7 +22,7 @@ use super::picking::Criteria;
 use super::reasons::Basis;
 use super::similar::seeds;
 use super::{Recommender, tastes};
-use crate::library::catalog::group_row;
+use crate::library::catalog::{SmartLists, group_row};
 use crate::library::changes::{browsing_viewer, viewer};
 use crate::library::queueing::{describe, parse_id, playing_from, title};
 use crate::library::rows;
@@ -87,7 +87,9 @@ impl Recommender {
             Some(first) => (first, None),
             None => {
                 let (person, now) = (Author::new(who.person(), &asked.user), changes.clock.now());
-                let first = changes.compute(move || first_pick(&state, &person, &asked, now));
+                let smart = self.smart.clone();
+                let first =
+                    changes.compute(move || first_pick(&smart, &state, &person, &asked, now));
                 let criteria = first.await??;
                 let message =
                     "this room can play no song of the library now; see `jam library status`";
@@ -111,6 +113,7 @@ impl Recommender {
 
 /// A radio opens with a song of its seed, unless it continues from the song that the room is at.
 fn first_pick(
+    smart: &SmartLists,
     state: &Shard,
     person: &Author,
     asked: &StartRadioRequest,
@@ -126,12 +129,13 @@ fn first_pick(
     let mut heard = room.at(at).entry.map(|entry| entry.track);
     let seed = if asked.id.is_empty() {
         heard = heard.or_else(|| room.history_at(at).pop().map(|entry| entry.track));
-        let song = heard.map(Selection::Track).filter(|it| seeds(state, &viewer, *it).is_ok());
+        let song =
+            heard.map(Selection::Track).filter(|it| seeds(smart, state, &viewer, *it).is_ok());
         song.unwrap_or(Selection::Library)
     } else {
         parse_seed(state, &User::of(person), &asked.id)?
     };
-    let mut items = seeds(state, &viewer, seed)?;
+    let mut items = seeds(smart, state, &viewer, seed)?;
     let (seed, title) = match seed {
         // The copy of a song may be evicted while its radio runs.
         Selection::Song(_) | Selection::Track(_) => {

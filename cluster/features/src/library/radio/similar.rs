@@ -12,6 +12,7 @@ use jam_recommend::{Model, Taste};
 
 use super::reasons::{Basis, in_words};
 use super::{Recommender, is_candidate};
+use crate::library::catalog::SmartLists;
 
 /// A larger selection is represented by an even sample.
 const SEEDS_MAX: usize = 1_000;
@@ -31,12 +32,15 @@ impl Recommender {
         seed: Selection,
         count: usize,
     ) -> Result<Similar, ApiError> {
-        self.with_model(move |model, state| find(model, state, &viewer, seed, count)).await?
+        let smart = self.smart.clone();
+        self.with_model(move |model, state| find(model, &smart, state, &viewer, seed, count))
+            .await?
     }
 }
 
 /// The songs that an id stands for; at least one.
 pub(super) fn seeds(
+    smart: &SmartLists,
     state: &Shard,
     viewer: &Viewer,
     seed: Selection,
@@ -46,7 +50,11 @@ pub(super) fn seeds(
         Selection::Track(track) => {
             state.library().items_of(track).filter(|item| state.may_use(viewer, item)).collect()
         }
-        _ => state.members(viewer, seed, false).into_iter().map(|member| member.item).collect(),
+        _ => smart
+            .members(state, viewer, seed, false)
+            .into_iter()
+            .map(|member| member.item)
+            .collect(),
     };
     if items.is_empty() {
         let unknown = || match seed {
@@ -69,12 +77,14 @@ pub(super) fn seeds(
 
 fn find(
     model: &Model,
+    smart: &SmartLists,
     state: &Shard,
     viewer: &Viewer,
     seed: Selection,
     count: usize,
 ) -> Result<Similar, ApiError> {
-    let (seeds, allowed) = (seeds(state, viewer, seed)?, |id| is_candidate(state, viewer, id));
+    let seeds = seeds(smart, state, viewer, seed)?;
+    let allowed = |id| is_candidate(state, viewer, id);
     let mut songs = Vec::new();
     for pick in model.similar_songs(&Taste::of(seeds.iter().map(|it| it.id.0)), count, &allowed) {
         let Some(item) = state.library().item(ItemId(pick.song)) else { continue };

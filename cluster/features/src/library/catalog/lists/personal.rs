@@ -35,14 +35,19 @@ impl<'a> Personal<'a> {
         if query.order.is_personal() || query.filter.rating_min > 0 {
             all.add_ratings(state, &user);
         }
-        // The key without a name holds the plays of all deleted accounts.
-        if matches!(query.order, Order::Plays | Order::Played) && *person != Author::default() {
-            for (_, history) in state.plays().of(person) {
-                for play in history.iter().filter(Play::counts) {
-                    all.entry(Subject::Song(play.item)).add_plays(play.listeners, play.at_unix);
-                }
-            }
+        if matches!(query.order, Order::Plays | Order::Played) {
+            all.add_plays(state, person, i64::MAX);
         }
+        all
+    }
+
+    /// All that is known of a person, with their plays before an instant.
+    pub fn until(state: &'a Shard, person: &Author, before_unix: i64) -> Self {
+        let mut all = Self { library: state.library(), records: BTreeMap::new() };
+        let user = User::of(person);
+        all.add_likes(state, &user);
+        all.add_ratings(state, &user);
+        all.add_plays(state, person, before_unix);
         all
     }
 
@@ -59,6 +64,12 @@ impl<'a> Personal<'a> {
             if let Mark::Group(group) = mark {
                 self.entry(Subject::Group(*group)).liked = Some(marked.revision as i64);
             }
+        }
+    }
+
+    fn add_plays(&mut self, state: &Shard, person: &Author, before_unix: i64) {
+        for play in plays_of(state, person, before_unix) {
+            self.entry(Subject::Song(play.item)).add_plays(play.listeners, play.at_unix);
         }
     }
 
@@ -88,6 +99,18 @@ impl<'a> Personal<'a> {
             other => other,
         }
     }
+}
+
+/// A person's plays that count, before an instant.
+pub(super) fn plays_of<'a>(
+    state: &'a Shard,
+    person: &Author,
+    before_unix: i64,
+) -> impl Iterator<Item = Play> + use<'a> {
+    // The key without a name holds the plays of all deleted accounts.
+    let rooms = if *person == Author::default() { Vec::new() } else { state.plays().of(person) };
+    let plays = rooms.into_iter().flat_map(|(_, history)| history.iter());
+    plays.filter(move |play| play.counts() && i64::from(play.at_unix) < before_unix)
 }
 
 impl Record {

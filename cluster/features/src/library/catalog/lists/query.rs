@@ -9,6 +9,7 @@ use jam_proto::wire::log::v1::ListPlan;
 use jam_proto::wire::v1::{Arrangement, ListRequest};
 use jam_search::fold;
 
+pub(super) const DAY_SECS: i64 = 86_400;
 const WORDS_MAX: usize = 16;
 const WORDS_BYTES_MAX: usize = 200;
 /// Those of `Catalog.List`, which nodes of feature level 12 can play too.
@@ -20,6 +21,28 @@ pub struct Query {
     pub(super) order: Order,
     pub(super) is_reversed: bool,
     pub(super) filter: Filter,
+    /// Matters only within a smart playlist.
+    pub(super) moment: Moment,
+}
+
+/// When the rules of a smart playlist are evaluated.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Moment {
+    /// Since 1970, in UTC.
+    pub day: i64,
+    /// Later plays do not count.
+    pub plays_before_unix: i64,
+}
+
+impl Moment {
+    /// All plays count, also those that a node with a faster clock has dated.
+    pub fn current(now_unix: i64) -> Self {
+        Self { day: now_unix.div_euclid(DAY_SECS), plays_before_unix: i64::MAX }
+    }
+
+    pub fn frozen(at_unix: i64) -> Self {
+        Self { plays_before_unix: at_unix, ..Self::current(at_unix) }
+    }
 }
 
 /// What a list has before it is filtered.
@@ -99,7 +122,14 @@ impl Query {
             }
         };
         let contents = Contents { kind, within, is_main, is_ordered: order == Order::Position };
-        Ok(Self { contents, order, is_reversed: how.reverse, filter: Filter::parse(how)? })
+        let filter = Filter::parse(how)?;
+        Ok(Self { contents, order, is_reversed: how.reverse, filter, moment: Moment::default() })
+    }
+
+    /// For a list that may be within a smart playlist.
+    #[must_use]
+    pub fn at(self, now_unix: i64) -> Self {
+        Self { moment: Moment::current(now_unix), ..self }
     }
 
     pub fn of_request(request: &ListRequest) -> Result<Self, ApiError> {
@@ -126,7 +156,7 @@ impl Query {
                     "an order by plays or rating changes while it plays; name its songs in `ids`",
                 );
             }
-            return Ok(Some(query));
+            return Ok(Some(Self { moment: Moment::frozen(plan.started_unix.into()), ..query }));
         }
         if plan.sort.is_empty() {
             return Ok(None);

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use jam_proto::library::{GroupKind, Selection, Viewer};
 use jam_proto::order::Slot;
+use jam_proto::playlists::Playlist;
 use jam_proto::shard::Shard;
 
 use super::query::Contents;
@@ -18,6 +19,12 @@ pub(super) struct Visible {
 }
 
 impl Visible {
+    /// For a smart playlist that has the songs of one viewer.
+    pub fn of_entries(list: &Playlist) -> Self {
+        let slots = list.entries.iter().map(|entry| Slot::new(entry.id, entry.item)).collect();
+        Self { slots, main: BTreeSet::new(), is_likes: false }
+    }
+
     pub fn new(state: &Shard, viewer: &Viewer, contents: Contents) -> Self {
         let mut members = state.members(viewer, contents.within, contents.is_ordered);
         let playlist = match contents.within {

@@ -7,11 +7,12 @@ use jam_proto::wire::log::v1::StoredInvitation;
 use serde_json::{Value, json};
 
 use super::link;
+use crate::library::catalog::SmartLists;
 use crate::library::playlists::reader::Reader;
 
 /// All that is stored, also what the inbox no longer shows. `name` counts only without a login.
-pub fn export(state: Shard, who: &Requester, name: &str) -> Value {
-    let reader = &Reader::new(state, who, name);
+pub fn export(state: Shard, smart: &SmartLists, who: &Requester, name: &str) -> Value {
+    let reader = &Reader::new(state, smart, who, name);
     let (lists, caller) = (reader.state.playlists(), reader.user.to_string());
     let own = lists.inbox(&reader.user);
     let (mut invitations, mut edits) = (Vec::new(), Vec::new());

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use jam_proto::ids::RoomCode;
 use jam_proto::library::Selection;
@@ -11,7 +12,6 @@ use jam_proto::wire::v1::{InboxItem, InboxPage, InboxPosition, Row};
 
 use super::{arrivals, link};
 use crate::library::playlists::reader::Reader;
-use crate::library::rows;
 
 const EDITED_MAX: usize = 50;
 /// An owner can make anybody an editor of any number of playlists.
@@ -49,7 +49,7 @@ fn invitation(reader: &Reader, it: &StoredInvitation) -> Option<InboxItem> {
     let row = match Selection::parse(&it.target) {
         Some(Selection::Playlist(id)) => {
             let list = state.playlist_for(&User::parse(&it.sender)?, id).ok()?;
-            rows::playlist(state, &reader.viewer, list)
+            reader.playlist_row(list)
         }
         _ => Row {
             r#type: "room".to_owned(),
@@ -77,7 +77,7 @@ fn edited(reader: &Reader, inbox: &StoredInbox, now_unix: i64) -> Vec<InboxItem>
     let (lists, caller) = (reader.state.playlists(), reader.user.to_string());
     let followed: BTreeMap<_, _> =
         lists.marks_of(&reader.user).take_while(|it| matches!(it.0, Mark::Playlist(_))).collect();
-    let mut found: Vec<(&Playlist, Vec<&EditRun>)> = Vec::new();
+    let mut found: Vec<(&Arc<Playlist>, Vec<&EditRun>)> = Vec::new();
     for list in lists.of(&reader.user) {
         let follow = followed.get(&Mark::Playlist(list.id));
         let since = follow.filter(|_| !list.has_member(&reader.user)).map_or(0, |it| it.revision);
@@ -87,7 +87,7 @@ fn edited(reader: &Reader, inbox: &StoredInbox, now_unix: i64) -> Vec<InboxItem>
                 && run.person != caller
                 && !inbox.blocked.contains(&run.person)
         });
-        found.push((&**list, runs.collect()));
+        found.push((list, runs.collect()));
     }
     found.retain(|(_, runs)| !runs.is_empty());
     found.sort_by_key(|(_, runs)| Reverse(runs[0].revision));
@@ -105,7 +105,7 @@ fn edited(reader: &Reader, inbox: &StoredInbox, now_unix: i64) -> Vec<InboxItem>
 fn edits(
     reader: &Reader,
     inbox: &StoredInbox,
-    list: &Playlist,
+    list: &Arc<Playlist>,
     mut runs: Vec<&EditRun>,
 ) -> Option<InboxItem> {
     let (id, newest) = (list.id.to_string(), *runs.first()?);
@@ -120,7 +120,7 @@ fn edits(
         at_unix: newest.at_unix,
         from: runs.iter().map(|run| link(reader, &run.person)).collect(),
         from_total: runs.len() as u32,
-        rows: vec![rows::playlist(&reader.state, &reader.viewer, list)],
+        rows: vec![reader.playlist_row(list)],
         rows_total: 1,
         added: sum(|run| run.added),
         removed: sum(|run| run.removed),

@@ -9,7 +9,6 @@ use jam_proto::playlists::{Mark, User, Visibility};
 use jam_proto::wire::v1 as wire;
 
 use crate::library::playlists::reader::{PAGE_MAX, Reader, page_size};
-use crate::library::rows;
 
 const WORDS_BYTES_MAX: usize = 200;
 
@@ -49,7 +48,7 @@ pub(super) fn profile(reader: &Reader, person: &str) -> Result<wire::PersonProfi
     let mut lists = state.playlists().of(&user);
     lists.retain(|list| list.owner == user && list.visibility == Visibility::Public);
     lists.sort_by_key(|list| Reverse(list.revision));
-    let shown = lists.iter().take(PAGE_MAX).map(|list| rows::playlist(state, &reader.viewer, list));
+    let shown = lists.iter().take(PAGE_MAX).map(|list| reader.playlist_row(list));
     Ok(wire::PersonProfile {
         person: Some(card(reader, &user)),
         followers: state.playlists().followers(Mark::Person(user.clone())).count() as u32,

@@ -1,0 +1,206 @@
+//! Smart playlists. The state has only their rules, and each node derives their songs when somebody reads them.
+//!
+//! The rules, the order and the limit apply to what the owner sees. Another reader gets those rows, without the ones that are hidden
+//! from them. No other song moves up, so they learn nothing about a song that the owner's list does not have.
+
+mod criteria;
+mod selector;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::author::Author;
+use jam_proto::library::{Member, PlaylistId, Scope, Selection, Viewer};
+use jam_proto::playlists::Playlist;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::{Row, SmartRules};
+use jam_world::World;
+
+use self::criteria::Criteria;
+use self::selector::Selector;
+use super::personal::{Personal, plays_of};
+use super::query::{Contents, DAY_SECS, Moment};
+use super::visible::Visible;
+use super::{Generation, Lists, lock};
+use crate::library::details::hash;
+use crate::library::rows;
+
+/// Of all results together. Each takes about 50 bytes.
+const CACHED_SONGS_MAX: usize = 1_000_000;
+const CACHED_RESULTS_MAX: usize = 4_096;
+const ALL_SONGS: Contents =
+    Contents { kind: None, within: Selection::Library, is_main: None, is_ordered: false };
+
+/// Gives playlists the songs that they have now. Its methods may look at every item: call them off the threads that serve clients.
+/// Cheap to clone.
+#[derive(Clone)]
+pub struct SmartLists {
+    lists: Arc<Lists>,
+    world: World,
+}
+
+impl SmartLists {
+    pub fn new(lists: Arc<Lists>, world: World) -> Self {
+        Self { lists, world }
+    }
+
+    /// A smart playlist with the songs that a viewer sees in it; any other playlist as it is. The viewer may read it.
+    pub fn filled(&self, state: &Shard, viewer: &Viewer, list: &Arc<Playlist>) -> Arc<Playlist> {
+        self.lists.evaluate(state, viewer, list, Moment::current(self.world.clock.unix_secs()))
+    }
+
+    /// As [`rows::playlist`], also for a smart playlist.
+    pub fn row(&self, state: &Shard, viewer: &Viewer, list: &Arc<Playlist>) -> Row {
+        rows::playlist(state, viewer, &self.filled(state, viewer, list))
+    }
+
+    /// Gives the row of a smart playlist its number of songs, its length and its cover.
+    pub fn complete(&self, state: &Shard, viewer: &Viewer, row: &mut Row) {
+        if let Some(list) = Selection::parse(&row.id).and_then(|id| selected(state, viewer, id)) {
+            *row = Row { close: row.close, ..self.row(state, viewer, list) };
+        }
+    }
+
+    /// As [`Shard::members`], also for a smart playlist.
+    pub fn members<'a>(
+        &self,
+        state: &'a Shard,
+        viewer: &Viewer,
+        selection: Selection,
+        is_ordered: bool,
+    ) -> Vec<Member<'a>> {
+        let Some(list) = selected(state, viewer, selection) else {
+            return state.members(viewer, selection, is_ordered);
+        };
+        let list = self.filled(state, viewer, list);
+        let members = list.entries.iter().filter_map(|entry| {
+            Some(Member { key: entry.id.into(), item: state.library().item(entry.item)? })
+        });
+        members.collect()
+    }
+}
+
+/// Refuses rules that a node can't evaluate, and says why.
+pub fn check_rules(rules: &SmartRules) -> Result<(), ApiError> {
+    Criteria::parse(rules).map(drop).map_err(ApiError::Invalid)
+}
+
+/// The playlist of a selection, if that is a smart one and the viewer may read it.
+pub(super) fn selected<'a>(
+    state: &'a Shard,
+    viewer: &Viewer,
+    selection: Selection,
+) -> Option<&'a Arc<Playlist>> {
+    let Selection::Playlist(id) = selection else { return None };
+    state.playlist_seen_by(viewer, id).filter(|list| list.rules.is_some())
+}
+
+/// The evaluated playlists of one generation of the library.
+#[derive(Default)]
+pub(super) struct Results {
+    by_key: BTreeMap<Key, (Inputs, Arc<Playlist>)>,
+    songs: usize,
+}
+
+/// A playlist, what its reader sees, and when.
+type Key = (PlaylistId, Scope, Moment);
+
+/// All else that the songs of a playlist depend on.
+#[derive(PartialEq)]
+struct Inputs {
+    revision: u64,
+    owner_scope: Scope,
+    /// The revision of the owner's likes and ratings, and a checksum of their plays. `None` unless the rules use those.
+    personal: Option<(u64, u64)>,
+    /// How many songs have been analyzed. `None` unless the rules use the tempo.
+    analyzed: Option<usize>,
+}
+
+impl Lists {
+    /// As [`SmartLists::filled`], at a given moment.
+    pub(super) fn evaluate(
+        &self,
+        state: &Shard,
+        viewer: &Viewer,
+        list: &Arc<Playlist>,
+        moment: Moment,
+    ) -> Arc<Playlist> {
+        // A node stores only rules that it can parse, and new kinds of rules wait for a feature level.
+        let Some(criteria) = list.rules.as_deref().and_then(|it| Criteria::parse(it).ok()) else {
+            return list.clone();
+        };
+        let owner = Author::new(list.owner.id(), state.name_of(&list.owner));
+        let owner_viewer = state.viewer(owner.id(), false, None);
+        let inputs = Inputs {
+            revision: list.revision,
+            owner_scope: owner_viewer.scope().clone(),
+            personal: criteria.is_personal().then(|| {
+                (state.playlists().revision_for(&list.owner), plays_checksum(state, &owner, moment))
+            }),
+            analyzed: criteria.uses_tempo().then(|| state.library().radio().analyzed_count()),
+        };
+        let generation = self.generation(state.library());
+        let key = (list.id, viewer.scope().clone(), moment);
+        let known = lock(&generation.smart).find(&key, &inputs);
+        if let Some(known) = known {
+            return known;
+        }
+        let library = state.library();
+        let selector = Selector {
+            library,
+            table: generation.table.get_or_init(|| self.updated_table(library)),
+            personal: criteria
+                .is_personal()
+                .then(|| Personal::until(state, &owner, moment.plays_before_unix)),
+            today_unix: moment.day * DAY_SECS,
+            seed: hash(&[&list.id.0.to_le_bytes(), &moment.day.to_le_bytes()]),
+        };
+        let mut songs =
+            selector.select(&criteria, &all_songs(&generation, state, &owner_viewer).slots);
+        if viewer.scope() != owner_viewer.scope() {
+            songs.retain(|song| library.item(song.id).is_some_and(|item| viewer.sees(item)));
+        }
+        let songs = songs.iter().map(|song| (library.song_key(song.id), song.id, song.length_ms));
+        let filled = Arc::new(list.with_songs(&Vec::from_iter(songs)));
+        lock(&generation.smart).put(key, inputs, filled.clone());
+        filled
+    }
+}
+
+impl Results {
+    fn find(&self, key: &Key, inputs: &Inputs) -> Option<Arc<Playlist>> {
+        self.by_key.get(key).filter(|(known, _)| known == inputs).map(|(_, list)| list.clone())
+    }
+
+    fn put(&mut self, key: Key, inputs: Inputs, list: Arc<Playlist>) {
+        self.songs -= self.by_key.remove(&key).map_or(0, |(_, old)| old.entries.len());
+        if self.by_key.len() == CACHED_RESULTS_MAX
+            || self.songs + list.entries.len() > CACHED_SONGS_MAX
+        {
+            *self = Self::default();
+        }
+        self.songs += list.entries.len();
+        self.by_key.insert(key, (inputs, list));
+    }
+}
+
+/// Shared with the lists of the whole library.
+fn all_songs(generation: &Generation, state: &Shard, viewer: &Viewer) -> Arc<Visible> {
+    let key = (ALL_SONGS, (viewer.scope().clone(), None));
+    generation.visible.find(&key).unwrap_or_else(|| {
+        let visible = Arc::new(Visible::new(state, viewer, ALL_SONGS));
+        generation.visible.put(key, visible.clone());
+        visible
+    })
+}
+
+/// Plays have no revision. This changes when one is added, deleted or folded into its month.
+fn plays_checksum(state: &Shard, owner: &Author, moment: Moment) -> u64 {
+    let plays = plays_of(state, owner, moment.plays_before_unix);
+    plays.fold(0, |sum: u64, play| {
+        sum.wrapping_add(u64::from(play.at_unix) + u64::from(play.listeners))
+    })
+}

@@ -1,0 +1,138 @@
+//! Finds and sorts the songs that match the criteria of a smart playlist.
+
+use std::cmp::Ordering;
+
+use jam_proto::library::{GroupKind, Library};
+use jam_proto::order::Slot;
+use jam_proto::playlists::Subject;
+use jam_recommend::Sound;
+
+use super::criteria::{Criteria, Field, OrderKey, Pattern, Rule};
+use crate::library::catalog::lists::personal::{Personal, Record};
+use crate::library::catalog::lists::query::DAY_SECS;
+use crate::library::catalog::lists::table::{Name, Song, Table, TextId};
+use crate::library::details::hash;
+
+pub(super) struct Selector<'a> {
+    pub library: &'a Library,
+    pub table: &'a Table,
+    /// The owner's; `None` if the criteria need none of it.
+    pub personal: Option<Personal<'a>>,
+    /// The last midnight in UTC.
+    pub today_unix: i64,
+    /// Of the random order.
+    pub seed: u64,
+}
+
+impl<'a> Selector<'a> {
+    /// Leaves out episodes and audiobooks, as the library does when it is played.
+    pub fn select(&self, criteria: &Criteria, among: &[Slot]) -> Vec<&'a Song> {
+        let table = self.table;
+        let songs: Vec<&'a Song> = among
+            .iter()
+            .filter_map(|slot| table.song(slot.item))
+            .filter(|song| self.matches(&criteria.rule, song) && !self.library.is_spoken(song.id))
+            .collect();
+        let column =
+            |key: &OrderKey| Vec::from_iter(songs.iter().map(|song| self.rank(*key, song)));
+        let columns = Vec::from_iter(criteria.order.iter().map(column));
+        let mut positions = Vec::from_iter(0..songs.len());
+        positions.sort_by(|one, other| {
+            let mut by_key = columns.iter().map(|ranks| ranks[*one].cmp(&ranks[*other]));
+            by_key.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
+        });
+        positions.into_iter().take(criteria.limit).map(|at| songs[at]).collect()
+    }
+
+    fn matches(&self, rule: &Rule, song: &Song) -> bool {
+        match rule {
+            Rule::All(rules) => rules.iter().all(|rule| self.matches(rule, song)),
+            Rule::Any(rules) => rules.iter().any(|rule| self.matches(rule, song)),
+            Rule::Not(rule) => !self.matches(rule, song),
+            Rule::Text(field, pattern) => self.has_text(*field, pattern, song),
+            Rule::Number(field, range) => {
+                self.number(*field, song).is_some_and(|it| range.contains(&it))
+            }
+            Rule::Within(field, days) => {
+                self.number(*field, song).is_some_and(|it| it >= self.today_unix - days * DAY_SECS)
+            }
+        }
+    }
+
+    fn has_text(&self, field: Field, pattern: &Pattern, song: &Song) -> bool {
+        let fits = |name: Name| pattern.matches(&self.table.texts()[name.text.index()]);
+        let in_groups = |kind: GroupKind| {
+            song.groups.iter().any(|(group, name)| group.kind == kind && fits(*name))
+        };
+        match field {
+            Field::Title => fits(song.title),
+            Field::Artist => fits(song.artist) || in_groups(GroupKind::Artist),
+            Field::Album => fits(song.album),
+            Field::AlbumArtist => fits(song.album_artist),
+            Field::Genre => in_groups(GroupKind::Genre),
+            Field::Text => fits(song.title) || fits(song.artist) || fits(song.album),
+            _ => false,
+        }
+    }
+
+    /// `None`: it is unknown, or has never happened. A text counts as its rank in the alphabet.
+    fn number(&self, field: Field, song: &Song) -> Option<i64> {
+        let known = |number: u32| (number != 0).then_some(i64::from(number));
+        match field {
+            Field::Title | Field::Text => self.text_rank(song.title.sort),
+            Field::Artist => self.text_rank(song.artist.sort),
+            Field::AlbumArtist => self.text_rank(song.album_artist.sort),
+            // The key keeps albums of one name apart.
+            Field::Album => {
+                Some((self.text_rank(song.album.sort)? << 31) | (song.album_key >> 33) as i64)
+            }
+            Field::Genre => {
+                let genres = song.groups.iter().filter(|(group, _)| group.kind == GroupKind::Genre);
+                genres.filter_map(|(_, name)| self.text_rank(name.sort)).min()
+            }
+            Field::Year => known(song.year),
+            Field::Rating => Some(self.record(song).rating.into()),
+            Field::Plays => Some(self.record(song).plays.into()),
+            Field::Tempo => {
+                let sound =
+                    Sound::from_bytes(&self.library.radio().features(song.id)?.to_le_bytes())?;
+                sound.tempo_bpm().map(i64::from)
+            }
+            Field::Length => Some((song.length_ms / 1000).into()),
+            Field::Track => Some(song.number.into()),
+            Field::Disc => Some(song.disc.into()),
+            Field::Liked => self.record(song).liked,
+            Field::Played => known(self.record(song).played_unix),
+            Field::Added => self.library.item(song.id).map(|item| item.added_unix),
+        }
+    }
+
+    /// The least comes first. Unknown values come last in both directions.
+    fn rank(&self, key: OrderKey, song: &Song) -> i64 {
+        match key {
+            OrderKey::Ascending(field) => self.sort_value(field, song).unwrap_or(i64::MAX),
+            OrderKey::Descending(field) => self.sort_value(field, song).map_or(i64::MAX, |it| !it),
+            OrderKey::Random => hash(&[&self.seed.to_le_bytes(), &song.id.0.to_le_bytes()]) as i64,
+        }
+    }
+
+    fn sort_value(&self, field: Field, song: &Song) -> Option<i64> {
+        match field {
+            // Items are numbered in the order in which they were added, which also orders those of one second.
+            Field::Added => Some(song.id.0.into()),
+            Field::Year => self.text_rank(song.date),
+            Field::Length => Some(song.length_ms.into()),
+            // A song that was never played has waited longest.
+            Field::Played => Some(self.record(song).played_unix.into()),
+            _ => self.number(field, song),
+        }
+    }
+
+    fn text_rank(&self, id: TextId) -> Option<i64> {
+        (!id.is_empty()).then(|| i64::from(self.table.rank(id)))
+    }
+
+    fn record(&self, song: &Song) -> Record {
+        self.personal.as_ref().map(|it| it.of(Subject::Song(song.id))).unwrap_or_default()
+    }
+}

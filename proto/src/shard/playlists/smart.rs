@@ -1,0 +1,69 @@
+//! Stores the rules of smart playlists. What they mean needs Unicode tables and a date, so that is left to the node.
+
+use std::sync::Arc;
+
+use prost::Message;
+
+use super::{Edit, expect_at_most, invalid};
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::error_code::ErrorCode;
+use crate::playlists::{Playlist, User};
+use crate::shard::Shard;
+use crate::wire::log::v1 as log;
+
+/// The encoded rules of one playlist. 200 rules on artists fit.
+const RULES_BYTES_MAX: usize = 8 << 10;
+/// Listing a person's playlists may evaluate each of these.
+const OWN_SMART_MAX: usize = 100;
+/// Bounds the rules in the state to 80 MiB.
+const SMART_MAX: usize = 10_000;
+
+impl Shard {
+    pub(super) fn save_smart_playlist(
+        &mut self,
+        save: &log::SaveSmartPlaylist,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
+        let rules = save.rules.as_ref().ok_or(Malformed::Missing("the rules"))?;
+        if rules.encoded_len() > RULES_BYTES_MAX {
+            let message = format!(
+                "the rules of a playlist may have {RULES_BYTES_MAX} bytes; use fewer or shorter ones"
+            );
+            return Err(Rejection::other(ErrorCode::Limit, message));
+        }
+        let settings = save.settings.clone().unwrap_or_default();
+        if save.is_new {
+            self.expect_space_for_rules(&edit.user)?;
+            let create = log::CreatePlaylist { settings: Some(settings), songs: None };
+            self.create_playlist(&create, edit)?;
+        } else if self.expect_owner(edit)?.rules.is_some() {
+            self.configure_playlist(&settings, edit)?;
+        } else {
+            return Err(invalid(
+                "this playlist has its own songs and no rules; make a new smart playlist",
+            ));
+        }
+        self.playlists.list_mut(edit.id).rules = Some(Arc::new(rules.clone()));
+        Ok(())
+    }
+
+    fn expect_space_for_rules(&self, owner: &User) -> Result<(), Rejection> {
+        let smart = || self.playlists.iter().filter(|list| list.rules.is_some());
+        let owned = smart().filter(|list| list.owner == *owner).count();
+        expect_at_most(owned + 1, OWN_SMART_MAX, "smart playlists of one person")?;
+        expect_at_most(smart().count() + 1, SMART_MAX, "smart playlists in the cluster")
+    }
+}
+
+/// The playlist, if it can have entries and editors.
+pub(super) fn expect_not_smart(list: &Playlist) -> Result<&Playlist, Rejection> {
+    if list.rules.is_none() {
+        return Ok(list);
+    }
+    let message = format!(
+        "a smart playlist gets its songs from its rules, and has no editors; change the rules, or copy it with `jam playlist create NAME {}`",
+        list.id
+    );
+    Err(Rejection::other(ErrorCode::Forbidden, message))
+}
