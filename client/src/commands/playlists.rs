@@ -6,8 +6,10 @@ mod likes;
 mod moving;
 mod names;
 mod reimport;
+mod rules;
 mod service;
 mod show;
+mod smart;
 
 use jam_proto::wire::v1::ChangePlaylistRequest;
 
@@ -43,6 +45,7 @@ pub(super) async fn run(
 async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), Failure> {
     match verb {
         PlaylistVerb::Create { name, ids } => service.create_and_print(name, &ids).await,
+        PlaylistVerb::Smart(args) => service.define_smart(args).await,
         PlaylistVerb::Save { name, room, evening } => {
             service.save(name, room.word(), evening).await
         }
@@ -76,6 +79,7 @@ async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
         PlaylistVerb::Follow(which) => service.follow_playlist(&which.into(), false).await,
         PlaylistVerb::Unfollow(which) => service.follow_playlist(&which.into(), true).await,
         PlaylistVerb::Play(args) => service.play(&args).await,
+        PlaylistVerb::Import(args) if smart::is_nsp(&args.file) => service.import_nsp(&args).await,
         PlaylistVerb::Import(args) => service.import(&args).await,
         PlaylistVerb::Export { which, prefix } => {
             service.export(&which.into(), &prefix.unwrap_or_default()).await

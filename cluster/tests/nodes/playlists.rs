@@ -3,6 +3,7 @@
 mod data_export;
 mod folder_cases;
 mod import;
+mod smart;
 pub mod stage;
 
 use std::fs::{self, File};

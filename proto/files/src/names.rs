@@ -34,8 +34,8 @@ const LITTER: &[&str] = &[
 const PICTURES: &[&str] = &["jpg", "jpeg", "png", "webp", "gif"];
 const COMPANIONS: &[&str] = &[
     "accurip", "bmp", "cue", "db", "ffp", "htm", "html", "ini", "json", "log", "lrc", "m3u",
-    "m3u8", "md5", "nfo", "pdf", "pls", "sfv", "tif", "tiff", "toc", "txt", "url", "wvc", "xml",
-    "xspf",
+    "m3u8", "md5", "nfo", "nsp", "pdf", "pls", "sfv", "tif", "tiff", "toc", "txt", "url", "wvc",
+    "xml", "xspf",
 ];
 const AUDIO: &[&str] = &[
     "aac", "aif", "aifc", "aiff", "alac", "ape", "caf", "dsf", "flac", "m4a", "m4b", "mka", "mp2",

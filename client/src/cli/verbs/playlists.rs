@@ -8,6 +8,24 @@ use super::RoomArg;
 
 pub(crate) const LIKED_TYPES: [&str; 5] = ["song", "album", "artist", "playlist", "person"];
 
+const SMART_HELP: &str = "\
+Examples:
+  jam playlist smart Jazz \"genre is jazz\" \"year under 1970\"
+  jam playlist smart Forgotten \"liked is yes\" \"played not-within 180\" --order random --limit 50
+  jam playlist smart Jazz --order=-plays
+
+Fields and their operators:
+  title, artist, album, album-artist, genre, text (title, artist or album)
+      is, is-not, contains, does-not-contain, starts-with, ends-with
+  year, rating, plays, tempo, length (seconds), track, disc
+      is, is-not, at-least, at-most, over, under
+  played, added
+      within DAYS, not-within DAYS, since YYYY-MM-DD, before YYYY-MM-DD
+  liked
+      is yes, is no
+
+If you have a smart playlist of this name, what you give replaces that part of it.";
+
 #[derive(Subcommand, Debug)]
 pub(crate) enum CollectionVerb {
     /// List, create, edit, share, import and play playlists
@@ -85,6 +103,9 @@ pub(crate) enum PlaylistVerb {
         #[arg(value_name = "ID")]
         ids: Vec<String>,
     },
+    /// Create a playlist that rules keep current, or change its rules
+    #[command(after_help = SMART_HELP)]
+    Smart(SmartArgs),
     /// List the playlists that you own, edit or follow
     #[command(after_help = "Examples:\n  jam playlist list\n  jam playlist list --of sam")]
     List {
@@ -198,9 +219,9 @@ pub(crate) enum PlaylistVerb {
         #[arg(long)]
         evening: bool,
     },
-    /// Import an M3U, PLS, XSPF, CSV or iTunes XML file, and list the songs not found
+    /// Import an M3U, PLS, XSPF, CSV, iTunes XML or Navidrome NSP file
     #[command(
-        after_help = "Examples:\n  jam playlist import mix.m3u8\n  jam playlist import liked.csv --likes"
+        after_help = "Examples:\n  jam playlist import mix.m3u8\n  jam playlist import liked.csv --likes\n  jam playlist import favourites.nsp\n\nIt lists the songs that it does not find, and the rules that Jam lacks."
     )]
     Import(ImportArgs),
     /// Print a playlist as M3U8
@@ -266,6 +287,24 @@ pub(crate) struct FollowArgs {
     /// What the name stands for [default: an account of that name, else an artist]
     #[arg(long = "type", value_name = "TYPE", value_parser = ["person", "artist"])]
     pub kind: Option<String>,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct SmartArgs {
+    /// Its whole name, or the id of an existing one
+    pub name: String,
+    /// A field, an operator and a value, together in quotes [default: all music]
+    #[arg(value_name = "RULE")]
+    pub rules: Vec<String>,
+    /// A song needs to match only one of the rules
+    #[arg(long, requires = "rules")]
+    pub any: bool,
+    /// Fields to sort by, with commas between them and - before a descending one, or random [default: title]
+    #[arg(long, value_name = "FIELDS", allow_hyphen_values = true)]
+    pub order: Option<String>,
+    /// Keep only the first songs; 0 keeps all
+    #[arg(long, value_name = "N")]
+    pub limit: Option<u32>,
 }
 
 #[derive(Args, Debug)]

@@ -197,9 +197,11 @@ impl Service<'_> {
         };
         let rest = &args.words[..args.words.len() - usize::from(named.is_some())];
         let playlist = [std::slice::from_ref(&args.which.playlist), rest].concat().join(" ");
-        let wire::Row { id, title, songs, .. } = row_of(&self.find(&Which { playlist }).await?);
+        let list = self.find(&Which { playlist }).await?;
+        let wire::Row { id, title, songs, .. } = row_of(&list);
         if songs == 0 {
-            let message = format!("'{}' has no songs yet; add some first", text::clean(&title));
+            let advice = if list.smart { "none matches its rules" } else { "add some first" };
+            let message = format!("'{}' has no songs yet; {advice}", text::clean(&title));
             return Err(Failure::refused(ErrorCode::NoSongs, message));
         }
         let mut target = match named {

@@ -217,7 +217,7 @@ pub(super) fn listed(entry: lists::Entry) -> ListedSong {
     ListedSong { path, isrc: String::new(), artist, title, album, length_ms: length_ms.into() }
 }
 
-fn name_for(title: &str, file: &Path) -> String {
+pub(super) fn name_for(title: &str, file: &Path) -> String {
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
     let name = text::clean(if title.is_empty() { &stem } else { title });
     name.char_indices()

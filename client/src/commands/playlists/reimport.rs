@@ -32,7 +32,7 @@ impl Service<'_> {
         let records = Records::of(self.options)?;
         let mut owned = Vec::new();
         for list in self.playlists(false, "", Page::default()).await? {
-            if list.role == "owner" {
+            if list.role == "owner" && !list.smart {
                 let record = records.read(&row_of(&list).id);
                 owned.push((list, record));
             }

@@ -172,7 +172,7 @@ impl<'a> Service<'a> {
         Ok(all)
     }
 
-    /// All pages are of one revision, so no entry is left out or listed twice.
+    /// All pages are of one version, so no entry is left out or listed twice.
     pub async fn entries(
         &mut self,
         id: &str,
@@ -189,8 +189,8 @@ impl<'a> Service<'a> {
                 };
                 let shown = self.ask(async |mut node| node.show(asked.clone()).await).await?;
                 let list = shown.playlist.unwrap_or_default();
-                let revision = list.revision;
-                is_same = first.get_or_insert(list).revision == revision;
+                let read = version(&list);
+                is_same = version(first.get_or_insert(list)) == read;
                 Ok(if is_same { shown.entries } else { Vec::new() })
             })
             .await?;
@@ -207,6 +207,11 @@ impl<'a> Service<'a> {
 
 pub(super) fn row_of(list: &Playlist) -> Row {
     list.row.clone().unwrap_or_default()
+}
+
+/// Changes with a playlist and with its songs.
+pub(super) fn version(list: &Playlist) -> (u64, String) {
+    (list.revision, list.digest.clone())
 }
 
 fn client(node: &NodeClient) -> Client {

@@ -8,7 +8,8 @@ use jam_proto::wire::v1::{Playlist, PlaylistEntry, WatchPlaylistsRequest};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use super::service::{Service, row_of};
+use super::rules;
+use super::service::{Service, row_of, version};
 use crate::cli::{Options, Page, Which};
 use crate::commands::export::locations::{self, Song};
 use crate::error::{Failure, malformed};
@@ -30,13 +31,7 @@ impl Service<'_> {
             self.playlists(public || owner.is_some(), owner.as_deref().unwrap_or(""), page).await?;
         let cells = |list: &Playlist| {
             let row = row_of(list);
-            vec![
-                row.id.clone(),
-                row.title.clone(),
-                rows::detail(&row),
-                row.artist,
-                list.visibility.clone(),
-            ]
+            vec![row.id.clone(), row.title.clone(), rows::detail(&row), row.artist, kind(list)]
         };
         print_table(
             self.output,
@@ -57,11 +52,12 @@ impl Service<'_> {
         let playlist = row_of(&self.find(which).await?).id;
         let mut asked =
             WatchPlaylistsRequest { playlist, user: self.user.clone(), ..Default::default() };
-        let mut shown = None;
+        let mut shown: Option<(u64, String)> = None;
         loop {
             let (list, entries) = self.entries(&asked.playlist, page).await?;
-            if shown < Some(list.revision) {
-                shown = Some(list.revision);
+            let read = version(&list);
+            if shown.as_ref().is_none_or(|it| it.0 <= read.0 && *it != read) {
+                shown = Some(read);
                 if watch || !self.output.is_json() {
                     self.output.show(|| playlist_json(&list), || summary(&list));
                 }
@@ -70,21 +66,30 @@ impl Service<'_> {
                     &entries,
                     entry_json,
                     entry_cells,
-                    "no songs; `jam playlist add` adds some",
+                    if list.smart {
+                        "no songs match its rules"
+                    } else {
+                        "no songs; `jam playlist add` adds some"
+                    },
                 );
             }
             if !watch {
                 return Ok(());
             }
-            asked.revision = self.next_revision(&asked).await?;
+            asked.revision = self.next_revision(&asked, list.smart).await?;
         }
     }
 
-    /// Outlasts outages.
-    async fn next_revision(&mut self, asked: &WatchPlaylistsRequest) -> Result<u64, Failure> {
+    /// Outlasts outages. The songs of a smart playlist change without a revision, so for one this returns after each wait.
+    async fn next_revision(
+        &mut self,
+        asked: &WatchPlaylistsRequest,
+        is_smart: bool,
+    ) -> Result<u64, Failure> {
         loop {
             match self.ask(async |mut node| node.watch(asked.clone()).await).await {
                 Ok(reply) if reply.revision > asked.revision => return Ok(reply.revision),
+                Ok(_) if is_smart => return Ok(asked.revision),
                 Ok(_) => {}
                 Err(failure) if failure.code().kind() == ErrorKind::Retryable => {
                     tokio::time::sleep(RETRY_AFTER).await
@@ -184,12 +189,8 @@ pub(super) fn playlist_json(list: &Playlist) -> Value {
 
 pub(super) fn summary(list: &Playlist) -> String {
     let row = row_of(list);
-    let mut facts = vec![
-        rows::detail(&row),
-        rows::length(&row),
-        list.visibility.clone(),
-        format!("by {}", row.artist),
-    ];
+    let mut facts =
+        vec![rows::detail(&row), rows::length(&row), kind(list), format!("by {}", row.artist)];
     if list.followers > 0 {
         facts.push(text::count(list.followers as usize, "follower"));
     }
@@ -200,12 +201,18 @@ pub(super) fn summary(list: &Playlist) -> String {
         ));
     }
     let head = format!("{}  {}  ({})", row.id, row.title, facts.join(", "));
+    let rules = list.rules.as_ref().map(|it| format!("rules: {}", rules::describe(it)));
     [head.as_str()]
         .into_iter()
         .chain(list.description.lines())
+        .chain(rules.as_deref())
         .map(text::clean)
         .collect::<Vec<_>>()
         .join("\n")
+}
+
+fn kind(list: &Playlist) -> String {
+    if list.smart { format!("{}, smart", list.visibility) } else { list.visibility.clone() }
 }
 
 fn entry_json(entry: &PlaylistEntry) -> Value {

@@ -1,0 +1,133 @@
+//! `jam playlist smart`, and the import of Navidrome's smart playlists.
+
+use std::path::Path;
+
+use jam_files::nsp;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::{Playlist, SaveSmartPlaylistRequest, SmartRule, SmartRules};
+
+use super::import::{name_for, read_file};
+use super::rules;
+use super::service::{Service, row_of};
+use super::show::{playlist_json, summary};
+use crate::cli::{ImportArgs, Page, SmartArgs};
+use crate::error::Failure;
+use crate::print::text;
+
+impl Service<'_> {
+    pub(super) async fn define_smart(&mut self, args: SmartArgs) -> Result<(), Failure> {
+        let typed =
+            args.rules.iter().map(|rule| rules::parse(rule)).collect::<Result<Vec<_>, _>>()?;
+        let earlier = self.own_smart(&args.name).await?;
+        let mut all = earlier.as_ref().and_then(|list| list.rules.clone()).unwrap_or_default();
+        if !typed.is_empty() {
+            all.rules = typed;
+            all.any = args.any;
+        }
+        if let Some(order) = &args.order {
+            all.order = rules::parse_order(order);
+        }
+        all.limit = args.limit.unwrap_or(all.limit);
+        let name = earlier.is_none().then_some(args.name);
+        let asked = SaveSmartPlaylistRequest { name, rules: Some(all), ..Default::default() };
+        self.save_smart(earlier, asked).await
+    }
+
+    pub(super) async fn import_nsp(&mut self, args: &ImportArgs) -> Result<(), Failure> {
+        if args.likes {
+            let usage = "a smart playlist has rules and no songs to like; leave out --likes";
+            return Err(Failure::Usage(usage.to_owned()));
+        }
+        let content = read_file(&args.file)?;
+        let list = nsp::parse(&content).map_err(|why| {
+            let shown = text::clean(&args.file.to_string_lossy());
+            Failure::refused(ErrorCode::Invalid, format!("can't import {shown}: {why}"))
+        })?;
+        self.depend_on(&content);
+        if !list.unknown_keys.is_empty() {
+            let keys = list.unknown_keys.join(", ");
+            self.output.warn(&format!("these keys have no effect, in Navidrome or in Jam: {keys}"));
+        }
+        let name = args.name.clone().unwrap_or_else(|| name_for(&list.name, &args.file));
+        let earlier = self.own_smart(&name).await?;
+        let all = SmartRules {
+            rules: list.rules.into_iter().map(to_wire).collect(),
+            any: list.is_any,
+            order: list.order,
+            limit: list.limit,
+        };
+        let asked = SaveSmartPlaylistRequest {
+            name: Some(name),
+            description: Some(list.comment).filter(|comment| !comment.is_empty()),
+            // A second import must not publish what has been made private since.
+            visibility: (list.is_public && earlier.is_none()).then(|| "public".to_owned()),
+            rules: Some(all),
+            ..Default::default()
+        };
+        self.save_smart(earlier, asked).await
+    }
+
+    /// By its whole name or its id.
+    async fn own_smart(&mut self, name: &str) -> Result<Option<Playlist>, Failure> {
+        let wanted = name.trim().to_lowercase();
+        let mut lists = self.playlists(false, "", Page::default()).await?;
+        lists.retain(|list| {
+            let row = row_of(list);
+            list.rules.is_some() && (row.title.to_lowercase() == wanted || row.id == wanted)
+        });
+        if lists.len() > 1 {
+            return Err(Failure::Usage(format!(
+                "you have several smart playlists called '{}'; rename one with `jam playlist rename ID NAME`",
+                text::clean(name)
+            )));
+        }
+        Ok(lists.pop())
+    }
+
+    async fn save_smart(
+        &mut self,
+        earlier: Option<Playlist>,
+        mut asked: SaveSmartPlaylistRequest,
+    ) -> Result<(), Failure> {
+        asked.playlist = earlier.as_ref().map(|list| row_of(list).id).unwrap_or_default();
+        (asked.request, asked.user) = self.sender();
+        let edit = self.send(async |mut node| node.save_smart(asked.clone()).await).await?;
+        let gone = || {
+            Failure::refused(
+                ErrorCode::ItemUnknown,
+                "the playlist was saved, and has been deleted since",
+            )
+        };
+        let list = edit.playlist.ok_or_else(gone)?;
+        if let Some(old) =
+            earlier.and_then(|it| it.rules).filter(|old| Some(old) != list.rules.as_ref())
+        {
+            self.output.remark(&text::clean(&format!(
+                "its earlier rules were: {}",
+                rules::describe(&old)
+            )));
+        }
+        if list.rules.as_ref().is_some_and(|it| uses_tempo(&it.rules)) {
+            self.output.warn("Jam measures the tempo of a song once it has been queued, and reads no BPM tag; other songs have no tempo");
+        }
+        self.output.show(|| playlist_json(&list), || summary(&list));
+        Ok(())
+    }
+}
+
+pub(super) fn is_nsp(file: &Path) -> bool {
+    file.extension().is_some_and(|it| it.eq_ignore_ascii_case("nsp"))
+}
+
+fn to_wire(rule: nsp::Rule) -> SmartRule {
+    SmartRule {
+        field: rule.field.to_owned(),
+        operator: rule.operator.to_owned(),
+        value: rule.value,
+        rules: rule.rules.into_iter().map(to_wire).collect(),
+    }
+}
+
+fn uses_tempo(rules: &[SmartRule]) -> bool {
+    rules.iter().any(|rule| rule.field == "tempo" || uses_tempo(&rule.rules))
+}

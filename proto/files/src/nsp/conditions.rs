@@ -1,0 +1,129 @@
+//! Navidrome's fields and operators, and Jam's that mean the same.
+
+use chrono::{Datelike, NaiveDate};
+use jam_media::clean;
+use serde_json::Value;
+
+use super::Rule;
+
+#[derive(Clone, Copy)]
+enum Kind {
+    Text,
+    Number,
+    Date,
+    Flag,
+}
+
+/// Navidrome's name in lower case, and Jam's.
+const FIELDS: [(&str, &str, Kind); 15] = [
+    ("title", "title", Kind::Text),
+    ("artist", "artist", Kind::Text),
+    ("album", "album", Kind::Text),
+    ("albumartist", "album-artist", Kind::Text),
+    ("genre", "genre", Kind::Text),
+    ("year", "year", Kind::Number),
+    ("rating", "rating", Kind::Number),
+    ("playcount", "plays", Kind::Number),
+    ("bpm", "tempo", Kind::Number),
+    ("duration", "length", Kind::Number),
+    ("tracknumber", "track", Kind::Number),
+    ("discnumber", "disc", Kind::Number),
+    ("loved", "liked", Kind::Flag),
+    ("lastplayed", "played", Kind::Date),
+    ("dateadded", "added", Kind::Date),
+];
+
+/// `operator` is in lower case. `None`: Jam has no such rule, or the value does not fit it.
+pub(super) fn translate(operator: &str, field: &str, value: &Value) -> Option<Rule> {
+    let (field, kind) = find(field)?;
+    let rule =
+        |operator: &'static str, value: String| Rule { field, operator, value, rules: Vec::new() };
+    let number = |value: &Value| integer(value).map(|it| it.to_string());
+    // In SQL's `LIKE`, this is a wildcard.
+    let part = || text(value).filter(|it| !it.contains('%'));
+    let days = || integer(value).filter(|it| *it >= 0).map(|it| it.to_string());
+    Some(match (kind, operator) {
+        (Kind::Text, "is") => rule("is", text(value)?),
+        (Kind::Text, "isnot") => rule("is-not", text(value)?),
+        (Kind::Text, "contains") => rule("contains", part()?),
+        (Kind::Text, "notcontains") => rule("does-not-contain", part()?),
+        (Kind::Text, "startswith") => rule("starts-with", part()?),
+        (Kind::Text, "endswith") => rule("ends-with", part()?),
+        (Kind::Number, "is") => rule("is", number(value)?),
+        (Kind::Number, "isnot") => rule("is-not", number(value)?),
+        (Kind::Number, "gt" | "after") => rule("over", number(value)?),
+        (Kind::Number, "lt" | "before") => rule("under", number(value)?),
+        (Kind::Number, "intherange") => {
+            let [min, max] = range(value)?;
+            Rule::group("all", vec![rule("at-least", number(min)?), rule("at-most", number(max)?)])
+        }
+        // Navidrome compares times with the date's midnight.
+        (Kind::Date, "gt" | "after") => rule("since", date(value)?),
+        (Kind::Date, "lt" | "before") => rule("before", date(value)?),
+        (Kind::Date, "intherange") => {
+            let [first, end] = range(value)?;
+            Rule::group("all", vec![rule("since", date(first)?), rule("before", date(end)?)])
+        }
+        (Kind::Date, "inthelast") => rule("within", days()?),
+        (Kind::Date, "notinthelast") => rule("not-within", days()?),
+        (Kind::Flag, "is" | "isnot") => {
+            let is_set = flag(value)? == (operator == "is");
+            rule("is", if is_set { "yes" } else { "no" }.to_owned())
+        }
+        _ => return None,
+    })
+}
+
+pub(super) fn sort_field(name: &str) -> Option<&'static str> {
+    match name.trim().to_lowercase().as_str() {
+        "random" => Some("random"),
+        "dateloved" => Some("liked"),
+        // Jam's order by year uses the whole date.
+        "date" => Some("year"),
+        // Jam's order by likes is by their time, so later fields would break no tie.
+        "loved" => None,
+        other => find(other).map(|(field, _)| field),
+    }
+}
+
+/// Never empty. A title such as 1984 may be written as a number.
+pub(super) fn text(value: &Value) -> Option<String> {
+    let text = match value {
+        Value::String(text) => clean(text),
+        Value::Number(number) => number.to_string(),
+        _ => return None,
+    };
+    (!text.is_empty()).then_some(text)
+}
+
+/// Also `30.0` and `"30"`.
+pub(super) fn integer(value: &Value) -> Option<i32> {
+    let number: f64 = value.as_f64().or_else(|| value.as_str()?.trim().parse().ok())?;
+    let whole = number as i32;
+    (f64::from(whole) == number).then_some(whole)
+}
+
+fn find(name: &str) -> Option<(&'static str, Kind)> {
+    let found = FIELDS.iter().find(|(known, ..)| known.eq_ignore_ascii_case(name.trim()));
+    found.map(|&(_, field, kind)| (field, kind))
+}
+
+fn range(value: &Value) -> Option<&[Value; 2]> {
+    value.as_array()?.as_slice().try_into().ok()
+}
+
+/// Only with the year first, since 01/02/2024 has two meanings.
+fn date(value: &Value) -> Option<String> {
+    let dashed = value.as_str()?.trim().replace(['/', '.'], "-");
+    let date = NaiveDate::parse_from_str(&dashed, "%Y-%m-%d").ok()?;
+    (1000..=9999).contains(&date.year()).then(|| date.to_string())
+}
+
+/// The forms of Go's `ParseBool`.
+fn flag(value: &Value) -> Option<bool> {
+    value.as_bool().or_else(|| match text(value)?.to_lowercase().as_str() {
+        "1" | "t" | "true" => Some(true),
+        "0" | "f" | "false" => Some(false),
+        _ => None,
+    })
+}
