@@ -1,7 +1,8 @@
-// One person's day with the app, from a login by single sign-on to a playlist. The suites in daily/ have the details.
+// One person's day with the app, from a login by single sign-on to playlists. The suites in daily/ have the details.
 
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { after, before, test } from 'node:test';
 import { launch } from './browsers.js';
 import { copyCollection } from './collection.js';
@@ -77,6 +78,43 @@ test('she likes two songs, and puts them into a playlist', async () => {
   await tab.lists('#entries', titles.slice(2, 4));
 });
 
+test('she saves a filter as a smart playlist, and edits its rules', async () => {
+  await tab.go('/library/songs?liked=true&order=album');
+  await tab.lists('.arranged', titles.slice(2, 4));
+  await tab.tap('#save-smart');
+  await tab.says('.rule');
+  await tab.audit('rule editor');
+  await tab.fill('#name', 'Keepers\n');
+  await tab.says('h1', 'Keepers');
+  await tab.lists('#entries', titles.slice(2, 4));
+  const { rows } = await tab.rpc('Catalog/Search', { words: `okonde blue hour ${titles[4]}`, type: 'song' });
+  const fifth = { ids: [rows[0].id] };
+  await tab.rpc('Playlists/Like', fifth);
+  await tab.lists('#entries', titles.slice(2, 5));
+  await tab.audit('smart playlist');
+  await tab.tap('#edit-rules');
+  await tab.tap('dialog button', 'Add a rule');
+  await tab.page.select('.rule + .rule .rule-field', 'title');
+  await tab.page.select('.rule + .rule .rule-operator', 'is-not');
+  await tab.fill('.rule + .rule input', `${titles[2]}\n`);
+  await tab.lists('#entries', titles.slice(3, 5));
+  await tab.rpc('Playlists/Like', { ...fifth, undo: true });
+  await tab.lists('#entries', [titles[3]]);
+});
+
+test('an artist has a biography, genres and followers', async () => {
+  const [song] = (await tab.rpc('Playlists/Show', { playlist: 'likes' })).entries;
+  const [artist] = song.song.artists;
+  const nfo = `<artist><name>${artist.name}</name><biography>Sings &amp; plays.</biography></artist>`;
+  writeFileSync(`${server.music}/${dirname(song.path)}/artist.nfo`, nfo);
+  await tab.rpc('Playlists/Like', { ids: [artist.id] });
+  await tab.go(`/artist/${artist.id}`);
+  await tab.says('#biography', 'Sings & plays.');
+  await tab.says('#artist-facts', song.song.genres[0].name);
+  await tab.says('#artist-facts', '1 follower here');
+  await tab.audit('artist');
+});
+
 test('all of it is there after a crash of the node', async () => {
   await server.kill();
   await server.start('', { config: `${server.dir}/jamd.toml` });
@@ -86,5 +124,7 @@ test('all of it is there after a crash of the node', async () => {
   await tab.says('#title', titles[1]);
   await tab.tap('.shortlist a', 'Evening');
   await tab.lists('#entries', titles.slice(2, 4));
+  await tab.tap('.shortlist a', 'Keepers');
+  await tab.lists('#entries', [titles[3]]);
   assert.deepEqual(tab.problems, []);
 });

@@ -12,6 +12,7 @@ import { ArrangedList } from './arranged-list.js';
 import { arrangePlaylists } from './arrangement.js';
 import { loadRows } from './bulk.js';
 import { newPlaylist } from './collect.js';
+import { newSmartPlaylist } from './rule-editor.js';
 
 /** @import {Row, Source} from '../../types.js' */
 
@@ -73,6 +74,8 @@ export async function browseView(context) {
       !isGuest() && iconButton('upload', 'Upload to the library', chooseForLibrary),
     ),
     libraryTabs(`/library/${type}s`),
+    create &&
+      h('div', 'actions', button('New smart playlist', newSmartPlaylist, { glyph: 'filter', id: 'create-smart' })),
     scanNotice(context.signal, list.total === 0),
     list.element,
   );

@@ -42,7 +42,7 @@ export function choosePlaylist(rows, chosen) {
         return h(
           'ul',
           '',
-          playlists.filter(({ role }) => role).map(({ row }) => choice(row)),
+          playlists.filter(({ role, smart }) => role && !smart).map(({ row }) => choice(row)),
         );
       }),
     ];

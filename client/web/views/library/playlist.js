@@ -16,6 +16,7 @@ import { PAGE_ROWS } from './bulk.js';
 import { hero } from './item.js';
 import { likeButton, setLikes } from './likes.js';
 import { openMenu, pathOf } from './rows.js';
+import { editRules } from './rule-editor.js';
 import { removers } from './selection.js';
 
 /** @import {ListedRow, Playlist} from '../../types.js' */
@@ -38,6 +39,10 @@ export async function playlistView(context) {
   };
   const hint =
     id === 'likes' ? 'Tap the heart on a song.' : 'Choose “Add to a playlist” in the menu of a song or an album.';
+  const nothing = () =>
+    playlist.smart
+      ? empty('song', 'No songs yet', 'Songs appear here as soon as they match the rules of this playlist.')
+      : empty('song', 'No songs yet', hint, link('/search', 'button', 'Find songs'));
   /** @type {ArrangedList} */
   const list = new ArrangedList(context, {
     id: 'entries',
@@ -47,17 +52,26 @@ export async function playlistView(context) {
     orders: ORDERS.filter((order) => id !== 'likes' || order !== 'added'),
     plain,
     row: (song, index) => entryRow(list, playlist, song, index),
-    empty: () => empty('song', 'No songs yet', hint, link('/search', 'button', 'Find songs')),
+    empty: nothing,
   });
   await list.start();
   if (signal.aborted) return list.element;
   if (mayEdit(playlist)) removers.set(list.element, (songs) => remove(list, songs));
   if (id === 'likes') removers.set(list.element, (songs) => unlike(list, songs));
-  follow(signal, id, async () => {
+  const refresh = async () => {
     list.list?.refresh();
     // Sorted rows come without the playlist's details.
     if (!list.isPlain) await plain(0, 1);
-  });
+  };
+  let shownDigest = playlist.digest;
+  // The songs of a smart playlist change without a new revision.
+  const hasOtherSongs = async () => {
+    if (!playlist.smart || document.hidden) return false;
+    const before = shownDigest;
+    shownDigest = (await rpc('Playlists/Show', { playlist: id, limit: 1 })).playlist.digest;
+    return shownDigest !== before;
+  };
+  follow(signal, id, refresh, hasOtherSongs);
   return h(
     'div',
     'view',
@@ -70,12 +84,12 @@ export async function playlistView(context) {
   );
 }
 
-/** @param {AbortSignal} signal @param {string} id @param {() => Promise<void>} refresh */
-async function follow(signal, id, refresh) {
+/** @param {AbortSignal} signal @param {string} id @param {() => Promise<void>} refresh @param {() => Promise<boolean>} isOutdated */
+async function follow(signal, id, refresh, isOutdated) {
   for (let revision = 0; !signal.aborted; ) {
     try {
       const answer = await rpc('Playlists/Watch', { revision, playlist: id === 'likes' ? '' : id });
-      if (answer.revision > revision) await refresh();
+      if ((await isOutdated()) || answer.revision > revision) await refresh();
       revision = Math.max(revision, answer.revision);
     } catch (caught) {
       const failure = /** @type {import('../../api.js').Failure} */ (caught);
@@ -87,7 +101,7 @@ async function follow(signal, id, refresh) {
 }
 
 /** @param {Playlist} playlist */
-const mayEdit = ({ role, row }) => !!role && row.id !== 'likes';
+const mayEdit = ({ role, row, smart }) => !!role && !smart && row.id !== 'likes';
 
 /** @param {ArrangedList} songs @param {Playlist} playlist @param {ListedRow} song @param {number} index */
 function entryRow(songs, playlist, song, index) {
@@ -152,14 +166,14 @@ async function runsOf(playlist, wanted) {
 
 /** @param {Playlist} playlist @param {ArrangedList} songs */
 function head(playlist, songs) {
-  const { row, role, visibility, description } = playlist;
+  const { row, role, visibility, description, smart, rules } = playlist;
   const isOwn = role === 'owner' && row.id !== 'likes';
   const share = async () => {
     if (visibility === 'private') {
-      if (
-        !(await confirm('Share this playlist?', 'Everybody on this server who has the link can then see it.', 'Share'))
-      )
-        return;
+      const about = smart
+        ? 'Everybody on this server who has the link can then see its songs as they change, but not its rules.'
+        : 'Everybody on this server who has the link can then see it.';
+      if (!(await confirm('Share this playlist?', about, 'Share'))) return;
       await rpc('Playlists/Change', { playlist: row.id, visibility: 'link' });
     }
     showLink(row.title, pathOf(row), 'For people on this server.');
@@ -180,10 +194,11 @@ function head(playlist, songs) {
     });
   return hero(
     row,
-    `Playlist · ${VISIBILITY[visibility]}`,
+    `${smart ? 'Smart playlist' : 'Playlist'} · ${VISIBILITY[visibility]}`,
     [description, personLink(playlist.owner)],
     [
       !role && !isGuest() && likeButton(row),
+      rules && iconButton('filter', 'Edit the rules', () => editRules(rules, row), { id: 'edit-rules' }),
       isOwn && iconButton('edit', 'Edit the details', () => editDetails(playlist), { id: 'edit-playlist' }),
       inviteToPlaylist(playlist),
       iconButton('more', 'More', more),
@@ -193,7 +208,7 @@ function head(playlist, songs) {
 }
 
 /** @param {Playlist} playlist */
-function editDetails({ row, description, visibility, editors }) {
+function editDetails({ row, description, visibility, editors, smart }) {
   const before = editors.map(({ name }) => name);
   ask(
     'Edit the playlist',
@@ -202,9 +217,9 @@ function editDetails({ row, description, visibility, editors }) {
       field('Name', 'name', { value: row.title }),
       field('Description', 'description', { value: description, required: false }),
       h('label', 'field', 'Visibility', select(VISIBILITY, visibility, { name: 'visibility' })),
-      field('Editors, separated by commas', 'names', { value: before.join(', '), required: false }),
+      !smart && field('Editors, separated by commas', 'names', { value: before.join(', '), required: false }),
     ],
-    async ({ names, name, description, visibility }) => {
+    async ({ names = '', name, description, visibility }) => {
       const after = names
         .split(',')
         .map((name) => name.trim())

@@ -11,6 +11,8 @@ import { activeFilters, countFilters, isDescending, NO_FILTERS, ORDERS, YEAR_MAX
 import { loadRows } from './bulk.js';
 import { columnHeads } from './columns.js';
 import { focusRow } from './positions.js';
+import { saveAsSmartPlaylist } from './rule-editor.js';
+import { hasRulesFor } from './rules.js';
 
 /** @import {ArrangedList} from './arranged-list.js' */
 
@@ -97,6 +99,8 @@ function filterChips(list) {
 function buttons(list) {
   const [{ shown, isGrid }, { type }] = [list, list.options];
   const [isDown, filters] = [isDescending(shown), countFilters(shown) + Number(shown.all)];
+  const { within } = list.options;
+  const save = () => attempt(() => saveAsSmartPlaylist(list.wanted, within));
   const reverse = () => list.arrange({ reverse: !list.wanted.reverse });
   return [
     iconButton('arrow', `${isDown ? 'Descending' : 'Ascending'}: reverse the order`, reverse, {
@@ -107,6 +111,10 @@ function buttons(list) {
       iconButton('filter', filters ? `Filters: ${filters} on` : 'Filters', () => attempt(() => askForFilters(list)), {
         id: 'filters',
       }),
+    type === 'song' &&
+      !isGuest() &&
+      hasRulesFor(within) &&
+      iconButton('queue', 'Save as a smart playlist', save, { id: 'save-smart' }),
     type !== 'song' &&
       iconButton(isGrid ? 'list' : 'grid', `Show as a ${isGrid ? 'list' : 'grid'}`, () => list.toggleLayout(), {
         id: 'layout',

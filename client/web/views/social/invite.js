@@ -27,10 +27,10 @@ export const inviteToJam = (target, roles, close) =>
   });
 
 /** For the head of a playlist. @param {import('../../wire.js').Playlist} playlist */
-export function inviteToPlaylist({ row, role, visibility, owner, editors }) {
+export function inviteToPlaylist({ row, role, visibility, owner, editors, smart }) {
   const roles = {
     ...(visibility !== 'private' && { follower: 'Follower' }),
-    ...(role === 'owner' && { editor: 'Editor' }),
+    ...(role === 'owner' && !smart && { editor: 'Editor' }),
   };
   const [first] = Object.keys(roles);
   const members = new Map(editors.map(({ id }) => [id, 'Editor'])).set(owner.id, 'Owner');
