@@ -41,7 +41,7 @@ bench_order() {
     run_python order "$@"
 }
 
-benchmark library "scans beside mpd, search beside Meilisearch, memory and restart ([DATA] --sizes SONGS..., --alone)" --sizes=200
+benchmark library "scans beside mpd, search beside Meilisearch, smart playlists, memory and restart ([DATA] --sizes SONGS..., --alone)" --sizes=200
 bench_library() {
     install ffmpeg
     if [[ " $* " != *" --alone "* ]]; then
