@@ -58,7 +58,7 @@ pub use verbs::people::{
 pub(crate) use verbs::play_items::PlayItems;
 pub(crate) use verbs::playlists::{
     CollectionVerb, FollowArgs, ImportArgs, LIKED_TYPES, LikeArgs, MoveInArgs, Page, PlayListArgs,
-    PlaylistVerb, ShareArgs, Which,
+    PlaylistVerb, ShareArgs, SmartArgs, Which,
 };
 pub(crate) use verbs::podcasts::{PlayEpisodeArgs, PodcastArgs, PodcastVerb};
 pub(crate) use verbs::radio::{MixArgs, RadioArgs, RadioVerb, SimilarArgs};

@@ -1,6 +1,7 @@
 // Screenshots of every view at both sizes, light and dark, with 300 albums. Arguments: a folder, and optionally a pattern of names.
 
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { launch } from './browsers.js';
 import { writeCollection } from './collection.js';
 import { Server } from './server.js';
@@ -21,6 +22,11 @@ try {
   server.claimAndScan();
   for (const title of ['Amber', 'Velvet', 'Paper', 'Salt', 'Neon']) server.jam('like', title);
   await subscribe(server);
+  const biography = 'They met on a night ferry, and wrote their first songs between two harbours. '.repeat(8);
+  writeFileSync(
+    `${server.music}/0/artist.nfo`,
+    `<artist><name>The Night Ferries</name><biography>${biography}</biography></artist>`,
+  );
   const [ann, sam] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];
   await ann.logIn(server.url, 'Ann');
   const { rows: songs } = await ann.rpc('Catalog/List', { type: 'song', order: 'random', seed: 3 });
@@ -54,6 +60,19 @@ try {
   const [genre] = (await ann.rpc('Catalog/List', { type: 'genre' })).rows;
   const { shows, episodes } = await ann.rpc('Podcasts/List');
   await ann.rpc('Podcasts/SetPosition', { id: episodes[0].song.id, position_ms: 200_000 });
+  const either = [
+    { field: 'genre', operator: 'is', value: 'Jazz' },
+    { field: 'tempo', operator: 'under', value: '90' },
+  ];
+  const rules = [
+    { field: 'played', operator: 'not-within', value: '30' },
+    { field: 'any', rules: either },
+  ];
+  const smart = await ann.rpc('Playlists/SaveSmart', { name: 'Quiet evenings', rules: { rules, limit: 50 } });
+  await ann.go(`/playlist/${smart.playlist.row.id}`);
+  await ann.tap('#edit-rules');
+  await shoot(ann, 'smart-rules');
+  await ann.tap('#close-dialog');
   const views = {
     albums: '/library',
     artists: '/library/artists',
@@ -64,6 +83,7 @@ try {
     album: `/album/${album.id}`,
     artist: `/artist/${album.artists[0].id}`,
     playlist: `/playlist/${playlist.row.id}`,
+    'smart-playlist': `/playlist/${smart.playlist.row.id}`,
     likes: '/playlist/likes',
     song: `/song/${songs[0].id}`,
     similar: `/similar/${album.id}`,

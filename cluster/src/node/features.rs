@@ -18,6 +18,7 @@ use jam_features::library::order::fill::FillOrders;
 use jam_features::library::queueing::Queueing;
 use jam_features::library::radio::Recommender;
 use jam_features::library::refill::RefillCursors;
+use jam_features::listening::offline::OfflineService;
 use jam_features::listening::podcasts::PodcastsService;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use tokio::task::JoinSet;
@@ -45,7 +46,9 @@ impl Parts {
         };
         super::party::open(&changes, routes);
         let catalog = open_catalog(&changes, routes, tasks);
-        let playlists = self.open_playlists(joined, &changes, routes);
+        let playlists = self.open_playlists(joined, &changes, &catalog.smart, routes);
+        let offline = OfflineService { changes: changes.clone(), smart: catalog.smart.clone() };
+        routes.add_offline(&Arc::new(offline), REQUEST_BYTES_MAX);
         let sources = self.open_sources(&changes, &joined.blobs, routes, tasks);
         let bridges = self.open_bridges(&changes, routes, tasks);
         self.open_podcasts(&changes, &joined.blobs, routes, tasks);

@@ -6,7 +6,6 @@ use jam_api::calls::routes::Routes;
 use jam_features::library::changes::Changes;
 use jam_features::listening::bridges::BridgesService;
 use jam_features::listening::heartbeats::{DropDeadSpeakers, Liveness};
-use jam_features::listening::offline::OfflineService;
 use jam_features::listening::plays::PlaysService;
 use jam_features::listening::retention::FoldOldPlays;
 use jam_features::listening::speakers::SpeakersService;
@@ -40,11 +39,9 @@ impl Parts {
             revision: self.applied.speakers(),
             stopping: self.stopping.clone(),
         });
-        let offline = Arc::new(OfflineService { changes: changes.clone() });
         routes.grpc.add_service(HeartbeatsServer::from_arc(liveness));
         routes.add_speakers(&speakers, REQUEST_BYTES_MAX);
         routes.add_plays(&plays, REQUEST_BYTES_MAX);
-        routes.add_offline(&offline, REQUEST_BYTES_MAX);
         plays
     }
 }

@@ -3,6 +3,8 @@
 //! Only [`convert`] and [`settings`] touch the real disk. The other modules work on names and text, so a node can feed them
 //! from a simulated disk.
 
+#[doc(hidden)]
+pub mod artists;
 pub mod convert;
 pub mod covers;
 pub mod cue;
@@ -12,6 +14,8 @@ pub mod lists;
 pub mod location;
 pub mod lyrics;
 pub mod names;
+#[doc(hidden)]
+pub mod nsp;
 pub mod settings;
 pub mod table;
 

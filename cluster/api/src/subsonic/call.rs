@@ -81,6 +81,7 @@ impl Call {
         let now = (changes.clock.now(), changes.people.now_unix());
         View::new(
             changes.group.read(Shard::clone),
+            self.services().catalog.smart.clone(),
             &self.who,
             self.parameters.clone(),
             indexes,

@@ -90,8 +90,9 @@ impl Queueing {
             (viewer.clone(), self.members.clone(), self.changes.clock.now());
         let room = code.clone();
         let wait = self.waits.resume(&self.sources, &caller, request.report_progress);
+        let now_unix = self.changes.people.now_unix();
         let plan = move || {
-            let mut start = Start::of(&state, &members, &planner, &request)?;
+            let mut start = Start::of(&state, &members, &planner, &request, now_unix)?;
             if start.is_list && earlier.is_none() {
                 start.reply.replaced = playing_from(&state, &room, now).unwrap_or_default();
             }
@@ -171,6 +172,7 @@ impl Start {
         members: &Members,
         viewer: &Viewer,
         request: &QueueRequest,
+        now_unix: i64,
     ) -> Result<Self, ApiError> {
         let (next, now) = match request.when.as_str() {
             "" | "end" | "list" => (false, false),
@@ -185,7 +187,7 @@ impl Start {
             let (command, needed) = ("a sorted or filtered list", FeatureLevel::DAILY);
             return Err(ApiError::LevelNeeded { command, needed, in_force });
         }
-        let several = || several::start(state, members, viewer, request, &queue);
+        let several = || several::start(state, members, viewer, request, &queue, now_unix);
         if !request.ids.is_empty() {
             let too_low =
                 ApiError::LevelNeeded { command: "a list of chosen songs", needed, in_force };

@@ -20,6 +20,7 @@ use jam_proto::wire::v1::offline_server::Offline;
 use tonic::{Request, Response, Status};
 
 use super::plays::{author, operation};
+use crate::library::catalog::SmartLists;
 use crate::library::changes::{Changes, viewer};
 use crate::library::rows;
 
@@ -32,6 +33,7 @@ type Contents<'a> = (String, Vec<&'a Arc<Item>>);
 
 pub struct OfflineService {
     pub changes: Changes,
+    pub smart: SmartLists,
 }
 
 #[tonic::async_trait]
@@ -42,9 +44,10 @@ impl Offline for OfflineService {
         let state = self.changes.current().await?;
         expect_member(&who)?;
         let (user, viewer) = (User::of(&author(&who, &asked.user)?), viewer(&state, &who, "")?);
+        let smart = self.smart.clone();
         let page = move || match Selection::parse(&asked.id) {
             Some(Selection::Track(id)) => Ok(track_page(&state, &viewer, &who, id, asked.offset)?),
-            _ => page(&state, &viewer, &user, &asked),
+            _ => page(&smart, &state, &viewer, &user, &asked),
         };
         Ok(Response::new(self.changes.compute(page).await??))
     }
@@ -111,13 +114,14 @@ fn expect_member(who: &Requester) -> Result<(), ApiError> {
 }
 
 fn page(
+    smart: &SmartLists,
     state: &Shard,
     viewer: &Viewer,
     user: &User,
     asked: &wire::DownloadRequest,
 ) -> Result<wire::DownloadPage, ApiError> {
     check_text("an id", TEXT_BYTES_MAX, &asked.id)?;
-    let (title, items) = contents(state, viewer, user, &asked.id)?;
+    let (title, items) = contents(smart, state, viewer, user, &asked.id)?;
     let ids: Vec<u8> = items.iter().flat_map(|item| item.id.0.to_le_bytes()).collect();
     let songs = items.iter().skip(asked.offset as usize).take(PAGE_SONGS).map(|item| {
         wire::DownloadSong { song: Some(rows::song(state, item)), version: version(item) }
@@ -150,6 +154,7 @@ fn track_page(
 }
 
 fn contents<'a>(
+    smart: &SmartLists,
     state: &'a Shard,
     viewer: &Viewer,
     user: &User,
@@ -160,7 +165,10 @@ fn contents<'a>(
             Some(list) => listed(state, viewer, list),
             None => ("Liked songs".to_owned(), Vec::new()),
         }),
-        Some(Selection::Playlist(id)) => Ok(listed(state, viewer, state.playlist_for(user, id)?)),
+        Some(Selection::Playlist(id)) => {
+            let list = smart.filled(state, viewer, state.playlist_for(user, id)?);
+            Ok(listed(state, viewer, &list))
+        }
         Some(Selection::Song(id)) => {
             state.item_for(viewer, id).map(|item| (item.details().title, vec![item]))
         }

@@ -39,6 +39,7 @@ impl ExportService {
         let name = user();
         let identity = account.and_then(|person| state.people().identity_of(person));
         let identity = identity.map(|it| json!({"issuer": it.issuer, "subject": it.subject}));
+        let smart = self.playlists.smart.clone();
         let encode = move || {
             let mut fields = person(me);
             let features = state.export_features(&whose).into_iter();
@@ -49,7 +50,7 @@ impl ExportService {
                 ("invites", invites.iter().map(invite).collect()),
                 ("mixes", json!(radio.mixes)),
                 ("skips", json!(radio.skipped)),
-                ("social", social::export(state, &who, &name)),
+                ("social", social::export(state, &smart, &who, &name)),
             ]);
             fields.extend(identity.map(|identity| ("identity", identity)));
             fields.extend(speakers.map(|all| ("speakers", all.iter().map(speaker).collect())));
