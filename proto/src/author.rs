@@ -21,6 +21,7 @@ pub const AUTOPLAY: &str = "autoplay";
 // People get random ids, so none has one of these.
 const UPKEEP_ID: PersonId = PersonId(*b"jam-queue-upkeep");
 const STAND_IN_ID: PersonId = PersonId(*b"jam-turn-standin");
+const ANNOUNCER_ID: PersonId = PersonId(*b"jam-announcement");
 
 /// A reference to a person, which reads as the person's name. A clone shares the name.
 ///
@@ -48,6 +49,17 @@ impl Author {
     /// Tells one forgotten person from another by `key`, and says nothing else about them.
     pub(crate) fn stand_in(key: impl fmt::Display) -> Self {
         Self::new(Some(STAND_IN_ID), &key.to_string())
+    }
+
+    /// The author of announcements. To released listeners, their entries are songs that somebody has added.
+    pub(crate) fn announcer() -> Self {
+        Self::new(Some(ANNOUNCER_ID), "announcement")
+    }
+
+    /// Whether its entries are announcements rather than songs.
+    #[doc(hidden)]
+    pub fn is_announcement(&self) -> bool {
+        self.id() == Some(ANNOUNCER_ID)
     }
 
     /// Whether its events only keep a queue in step with its order. They are no news to people.

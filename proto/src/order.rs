@@ -141,7 +141,8 @@ impl Order {
     /// The current song is over. Without a list, repeat goes round the requests.
     pub(crate) fn leave(&mut self) {
         self.switch = None;
-        let Some(row) = self.current.take() else { return };
+        // An announcement is neither repeated nor remembered.
+        let Some(row) = self.current.take().filter(|row| !row.by.is_announcement()) else { return };
         if self.repeats && self.list().is_none() {
             let (rank, upvotes) = (self.number(), BTreeSet::new());
             let placement = Placement::Repeated;

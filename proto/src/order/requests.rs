@@ -81,7 +81,8 @@ impl Order {
 
     /// Has turns and upvotes place a request again.
     pub(crate) fn unpin(&mut self, id: RowId) {
-        if let Some(row) = self.requests.iter_mut().find(|row| row.id == id) {
+        let request = self.requests.iter_mut().find(|row| row.id == id);
+        if let Some(row) = request.filter(|row| !row.by.is_announcement()) {
             row.placement = Placement::InTurn;
         }
     }
@@ -119,6 +120,7 @@ impl Order {
     ) -> Result<usize, Rejection> {
         let refusal = match self.requests.iter_mut().find(|row| row.id == id) {
             Some(row) if row.by == *by => "this is your own request; only others can upvote it",
+            Some(row) if row.by.is_announcement() => "an announcement plays next without upvotes",
             Some(row) => {
                 row.upvotes.remove(by);
                 row.upvotes.extend(is_on.then(|| by.clone()));
@@ -142,8 +144,11 @@ impl Order {
         }
     }
 
-    /// Pinned requests keep their positions, and the others fill the rest.
+    /// Announcements come first, so that no edit holds one back. Pinned requests keep their positions, and the others fill the rest.
     pub(crate) fn sort_requests(&mut self) {
+        if self.requests.iter().any(|row| row.by.is_announcement()) {
+            self.requests.sort_by_key(|row| !row.by.is_announcement());
+        }
         let rounds = self.rounds();
         let key = |row: &Row| {
             let round = rounds.get(&row.id).copied().unwrap_or(usize::MAX);

@@ -104,7 +104,7 @@ impl Row {
 
     /// Whether somebody asked for this very song.
     pub(crate) fn is_request(&self) -> bool {
-        self.id.key().is_none() && self.placement != Placement::Pick
+        self.id.key().is_none() && self.placement != Placement::Pick && !self.by.is_announcement()
     }
 
     /// Whether it waits only because of repeat or *Previous*, so that a new list replaces it.

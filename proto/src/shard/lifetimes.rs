@@ -59,7 +59,11 @@ impl Lifetimes {
 impl Shard {
     /// When a room that can expire was last edited or marked as heard, by [`Shard::aged`].
     pub fn last_used(&self, code: &RoomCode) -> Option<SharedTime> {
-        self.lifetimes.used.get(code).copied().filter(|_| !self.is_personal(code))
+        self.lifetimes
+            .used
+            .get(code)
+            .copied()
+            .filter(|_| !self.is_personal(code) && !self.is_scheduled(code))
     }
 
     /// Whether this is the code of a room that was closed or has expired.

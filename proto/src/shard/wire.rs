@@ -166,7 +166,9 @@ impl Shard {
         if let Some(song) = known.filter(|song| **song == entry.song) {
             entry.song = Arc::clone(song);
         }
-        if let Some(id) = entry.added_by.id() {
+        if entry.added_by.is_announcement() {
+            entry.added_by = Author::announcer();
+        } else if let Some(id) = entry.added_by.id() {
             let person = self.people.get(id).ok_or(Malformed::Missing("who added an entry"))?;
             entry.added_by = person.author.clone();
         } else if let Some(name) = names.get(&entry.added_by) {

@@ -2,6 +2,7 @@
 //!
 //! A failure prints its shrunk controls. `JAM_SEEDS=A..B` runs other seeds.
 
+mod announcements;
 mod controls;
 mod deferred;
 mod earlier;
@@ -14,6 +15,7 @@ mod migration;
 mod outages;
 mod people;
 mod requests;
+mod schedules;
 mod turns;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -110,6 +110,7 @@ impl Shard {
             && self.is_replaceable(track)
             && self.library.items_of(track).all(|item| item.used <= self.aged(now) - FRESH)
             && !self.is_queued(track)
+            && !self.is_clip(track)
     }
 
     fn has_file(&self, item: &Item, track: TrackId) -> bool {

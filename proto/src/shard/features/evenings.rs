@@ -120,7 +120,7 @@ impl Shard {
 }
 
 /// Closes a room's requests, or opens them again. Answers with 1 if that has changed anything.
-fn set_last_song(
+pub(super) fn set_last_song(
     shard: &mut Shard,
     change: &log::ChangeParty,
     closes: bool,

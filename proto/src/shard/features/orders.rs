@@ -5,6 +5,7 @@
 
 mod adopt;
 mod albums;
+mod announcements;
 mod changes;
 mod commands;
 mod dropped;
@@ -284,7 +285,9 @@ impl Shard {
             }
             EventKind::WentBack { entry } => {
                 let mut earlier = order.clone();
-                if earlier.back().is_ok() {
+                // The room's history has announcements, and the order's does not.
+                let is_song = room.entry(*entry).is_none_or(|it| !it.added_by.is_announcement());
+                if is_song && earlier.back().is_ok() {
                     order = earlier;
                 }
                 let track = room.entry(*entry).map(|entry| entry.track);

@@ -102,7 +102,7 @@ pub(super) fn make_recap(
     let now = room.at(at);
     let mut songs =
         shard.features.evenings.get(code).map(|it| it.songs.clone()).unwrap_or_default();
-    let last = now.entry.as_ref().map(|entry| {
+    let last = now.entry.as_ref().filter(|it| !it.added_by.is_announcement()).map(|entry| {
         let listed = songs.pop_if(|it| it.entry == entry.id.0 && it.ended.is_none());
         let ended = Some((at + (entry.length() - now.position)).0);
         SetListSong { ended, ..listed.unwrap_or_else(|| set_list_song(shard, code, entry, at)) }

@@ -111,7 +111,7 @@ fn list_span(shard: &mut Shard, code: &RoomCode, span: &Span) {
     if open == span.entry.as_ref().map(|entry| entry.id.0) && !is_after_break {
         return;
     }
-    let heard = span.entry.as_ref().filter(|_| span.playing);
+    let heard = span.entry.as_ref().filter(|it| span.playing && !it.added_by.is_announcement());
     let song = heard.map(|entry| set_list_song(shard, code, entry, span.from));
     if open.is_none() && song.is_none() {
         return;

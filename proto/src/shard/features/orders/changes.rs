@@ -26,7 +26,7 @@ type Changed = Result<(Vec<Event>, usize), Rejection>;
 
 impl Shard {
     /// Answers with the room's revision, and with the first new entry or a count.
-    pub(super) fn change_order(
+    pub(in crate::shard::features) fn change_order(
         &mut self,
         change: &log::ChangeOrder,
         sender: &Sender,
@@ -280,6 +280,9 @@ impl Shard {
     fn expect_remove(&self, row: &Row, act: Act<'_>) -> Result<(), Rejection> {
         match row.by == *act.by {
             true => self.expect_role(act.code, act.by, Role::FOR_OWN_SONGS),
+            false if row.by.is_announcement() => {
+                self.expect_role(act.code, act.by, Role::FOR_ANNOUNCEMENTS)
+            }
             false => self.expect_right(&Command::Remove { entry: ANY }, act),
         }
     }

@@ -1,5 +1,6 @@
 //! Derives a room's queue from its order, with events that every released listener understands.
 
+mod announcements;
 mod plan;
 mod withheld;
 
@@ -114,8 +115,10 @@ impl<'a> Update<'a> {
             update.append_command(kind.clone(), act.by);
         }
         update.drop_withheld();
+        update.drop_endless_announcements();
         update.choose_current(cause);
         update.switch_song(cause);
+        update.end_repeated_announcement();
         update.queue_rows();
         update
     }

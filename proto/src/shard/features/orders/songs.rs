@@ -147,6 +147,9 @@ impl Shard {
     }
 
     fn allows_track(&self, row: &Row, track: TrackId, room: &Room) -> bool {
+        if row.by.is_announcement() {
+            return true;
+        }
         if self.owns_requests() && row.is_request() {
             let limits = self.request_viewer(room.code()).scope.limits;
             return self.restriction_on(track, &limits).is_none();

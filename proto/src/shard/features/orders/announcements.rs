@@ -1,0 +1,62 @@
+//! Announcements in an order. Each is a pinned row of the announcer, ahead of all requests.
+
+use std::sync::Arc;
+
+use super::Act;
+use super::entries::Cause;
+use crate::author::Author;
+use crate::command::Rejection;
+use crate::error_code::ErrorCode;
+use crate::event::{Event, Repeat, Song};
+use crate::ids::{RoomCode, TrackId};
+use crate::order::Row;
+use crate::shard::{Shard, Times};
+use crate::wire::log::v1::Placement;
+
+impl Shard {
+    /// Has a clip play after the current song, unless it waits or plays already.
+    pub(in crate::shard::features) fn queue_announcement(
+        &mut self,
+        clip: &Arc<Song>,
+        code: &RoomCode,
+        times: Times,
+    ) -> Result<Vec<Event>, Rejection> {
+        let act = Act { code, by: &Author::announcer(), times };
+        let mut order = self.order_for(act)?;
+        if self.rooms[code].repeat() == Repeat::One {
+            let message =
+                "this room repeats one song, so nothing plays next; turn repeat off first";
+            return Err(Rejection::other(ErrorCode::Invalid, message));
+        }
+        if order.current.iter().chain(&order.requests).any(|row| announces(row, clip.track)) {
+            return Ok(Vec::new());
+        }
+        self.expect_entry_fits(clip, act)?;
+        let row = Row { placement: Placement::Pinned, ..Row::of_song(clip, None, act.by) };
+        let row = order.numbered(row);
+        let earlier = order.requests.iter().take_while(|row| row.by.is_announcement()).count();
+        order.requests.insert(earlier, row);
+        self.features.orders.current.expect_space(code, &order)?;
+        Ok(self.store_order(order, Cause::Edit(None), act))
+    }
+
+    /// Takes a waiting clip out of the order. One that has begun plays on.
+    pub(in crate::shard::features) fn withdraw_announcement(
+        &mut self,
+        track: TrackId,
+        code: &RoomCode,
+        times: Times,
+    ) -> Vec<Event> {
+        let act = Act { code, by: &Author::announcer(), times };
+        let Ok(mut order) = self.order_for(act) else { return Vec::new() };
+        if !order.requests.iter().any(|row| announces(row, track)) {
+            return Vec::new();
+        }
+        order.requests.retain(|row| !announces(row, track));
+        self.store_order(order, Cause::Edit(None), act)
+    }
+}
+
+fn announces(row: &Row, track: TrackId) -> bool {
+    row.by.is_announcement() && row.track == Some(track)
+}

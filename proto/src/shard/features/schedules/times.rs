@@ -1,0 +1,141 @@
+//! Checks and stores weekly times.
+
+use crate::author::User;
+use crate::command::Rejection;
+use crate::convert::Malformed;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::ids::check_text;
+use crate::library::Selection;
+use crate::limits::TAG_BYTES_MAX;
+use crate::shard::Shard;
+use crate::shard::features::export::Value;
+use crate::shard::features::orders::Act;
+use crate::wire::log::v1::StoredTime;
+use crate::wire::v1::WeeklyTime;
+
+/// Enough for opening hours that differ on each day, several times over.
+const TIMES_MAX: usize = 50;
+const MINUTES_PER_DAY: u32 = 24 * 60;
+/// The longest IANA name has half of this.
+const ZONE_BYTES_MAX: usize = 64;
+
+/// What a time does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Action {
+    Start,
+    LastSong,
+    Pause,
+}
+
+impl Action {
+    pub fn of(time: &WeeklyTime) -> Result<Self, Rejection> {
+        match time.action.as_str() {
+            "start" => Ok(Self::Start),
+            "last-song" => Ok(Self::LastSong),
+            "pause" => Ok(Self::Pause),
+            _ => Err(invalid("the action must be start, last-song or pause")),
+        }
+    }
+}
+
+impl StoredTime {
+    pub(super) fn id(&self) -> u64 {
+        self.time.as_ref().map_or(0, |time| time.id)
+    }
+
+    /// Whether an occurrence has yet to fire, or to be reported as missed.
+    #[doc(hidden)]
+    pub fn is_pending(&self, date: i32, due_unix: i64) -> bool {
+        self.time.as_ref().is_some_and(|time| !time.off)
+            && due_unix > self.since_unix
+            && !self.settled_dates.contains(&date)
+    }
+}
+
+/// Returns the time's id.
+pub(super) fn save(
+    shard: &mut Shard,
+    asked: &WeeklyTime,
+    now_unix: i64,
+    act: Act<'_>,
+) -> Result<u64, Rejection> {
+    check(asked)?;
+    let mut time = WeeklyTime { next_unix: 0, fired_unix: 0, ..asked.clone() };
+    time.days.sort_unstable();
+    time.days.dedup();
+    time.speakers = super::speakers::resolve(shard, asked, act.by)?;
+    let by = User::of(act.by).to_string();
+    let mut stored = StoredTime { by, since_unix: now_unix, ..StoredTime::default() };
+    let schedules = &mut shard.features.schedules;
+    if time.id == 0 {
+        if schedules.of_room(act.code).times.len() >= TIMES_MAX {
+            return Err(Denial::Full("times in a schedule", TIMES_MAX).into());
+        }
+        let id = schedules.new_id(act.code)?;
+        stored.time = Some(WeeklyTime { id, ..time });
+        schedules.of_room(act.code).times.push(stored);
+        return Ok(id);
+    }
+    let id = time.id;
+    let mut known = schedules.of_room(act.code).times.iter_mut();
+    let Some(old) = known.find(|it| it.id() == id) else { return Err(super::unknown(id)) };
+    let before = old.time.take().unwrap_or_default();
+    // An alarm that is moved to later this morning sounds again. One that only gets other music does not.
+    if before.minute == time.minute && before.zone == time.zone {
+        stored.settled_dates = std::mem::take(&mut old.settled_dates);
+    }
+    stored.version = old.version + 1;
+    stored.time = Some(WeeklyTime { fired_unix: before.fired_unix, ..time });
+    *old = stored;
+    Ok(id)
+}
+
+/// The node has checked that the zone exists.
+fn check(time: &WeeklyTime) -> Result<(), Rejection> {
+    if time.days.is_empty() || time.days.iter().any(|day| !(1..=7).contains(day)) {
+        return Err(invalid("choose at least one day; 1 is Monday, and 7 is Sunday"));
+    }
+    if time.minute >= MINUTES_PER_DAY {
+        return Err(invalid("the time must be from 00:00 to 23:59"));
+    }
+    check_text("a time zone", ZONE_BYTES_MAX, &time.zone).map_err(Malformed::from)?;
+    let has_music = !time.list.is_empty() || !time.list_title.is_empty() || time.shuffle;
+    if Action::of(time)? != Action::Start && (has_music || !time.speakers.is_empty()) {
+        return Err(invalid("only `start` takes music or speakers"));
+    }
+    if has_music {
+        if Selection::parse(&time.list).is_none() {
+            return Err(invalid("choose the music that this time starts"));
+        }
+        check_text("the title of a list", TAG_BYTES_MAX, &time.list_title)
+            .map_err(Malformed::from)?;
+    }
+    match time.volume {
+        Some(101..) => Err(invalid("the volume must be from 0 to 100")),
+        Some(_) if time.speakers.is_empty() => {
+            Err(invalid("choose the speakers that this volume is for"))
+        }
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn export(time: &WeeklyTime) -> Value {
+    Value::record([
+        ("days", Value::list(time.days.iter().map(|day| Value::Unsigned((*day).into())))),
+        ("minute", Value::Unsigned(time.minute.into())),
+        ("zone", Value::text(&time.zone)),
+        ("action", Value::text(&time.action)),
+        ("state", Value::text(if time.off { "off" } else { "on" })),
+        ("list", Value::text(&time.list)),
+        ("list_title", Value::text(&time.list_title)),
+        ("order", Value::text(if time.shuffle { "shuffled" } else { "in order" })),
+        ("speakers", Value::list(time.speakers.iter().map(|it| Value::text(&it.name)))),
+        ("volume", Value::text(time.volume.map(|it| it.to_string()).unwrap_or_default())),
+        ("fired_unix", Value::Signed(time.fired_unix)),
+    ])
+}
+
+fn invalid(message: &str) -> Rejection {
+    Rejection::other(ErrorCode::Invalid, message)
+}
