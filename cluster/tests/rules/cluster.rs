@@ -148,6 +148,17 @@ impl Cluster {
         self.clocks[node - 1].shift_date(days);
     }
 
+    /// Gives all machines this date, in Unix seconds.
+    pub fn set_date(&self, unix: u64) {
+        let date = std::time::UNIX_EPOCH + std::time::Duration::from_secs(unix);
+        self.clocks.iter().for_each(|clock| clock.set_date(date));
+    }
+
+    /// The date of the first machine, in Unix seconds.
+    pub fn date(&self) -> i64 {
+        jam_world::Clock::unix_secs(self.clocks[0].as_ref())
+    }
+
     pub fn up(&self) -> Vec<usize> {
         self.running.keys().copied().collect()
     }

@@ -27,6 +27,10 @@ impl PausedClock {
         Arc::new(Self { started: Instant::now(), started_wall: SystemTime::now().into() })
     }
 
+    pub fn set_date(&self, date: SystemTime) {
+        *self.started_wall.lock().expect("no panic") = date - self.started.elapsed();
+    }
+
     pub fn shift_date(&self, days: i32) {
         let shift = Duration::from_secs(24 * 3600) * days.unsigned_abs();
         let mut wall = self.started_wall.lock().expect("no panic");

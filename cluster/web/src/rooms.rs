@@ -87,7 +87,10 @@ pub async fn queue(
     read(&web, &extensions, &room, move |shard, room| {
         let at = now.max(room.last_effective());
         let all = match history {
-            true => room.history_at(at).into_iter().rev().collect(),
+            true => {
+                let played = room.history_at(at).into_iter().rev();
+                played.filter(|entry| !entry.added_by.is_announcement()).collect()
+            }
             false => room.queue_at(at),
         };
         let timed = all.iter().enumerate().scan(0, |sum_ms, (index, it)| {

@@ -1,6 +1,7 @@
 //! Queues a song, or the first of many. The song is on a majority of the nodes before its entry is proposed.
 
 mod prepare;
+mod scheduled;
 mod several;
 mod waiting;
 
@@ -19,7 +20,8 @@ use jam_proto::playlists::{LIKES, User};
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::library_change::Kind;
-use jam_proto::wire::log::v1::{Caller, CursorPlan, QueueItem};
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{CursorPlan, QueueItem};
 use jam_proto::wire::v1::{Preparation, QueueReply, QueueRequest};
 use tokio::time::Instant;
 
@@ -99,9 +101,10 @@ impl Queueing {
         };
         let start = self.changes.compute(plan).await?;
         let mut reply = start.as_ref().map(|start| start.reply.clone()).unwrap_or_default();
+        let op = |queue: &Kind| operation(Some(caller.clone()), queue.clone());
         let (answer, item) = match earlier {
             Some(answer) => (answer, None),
-            None => match self.begin(&caller, start?, wait).await? {
+            None => match self.begin(op, start?, wait).await? {
                 Begun::Queued(answer, item) => (answer, Some(item)),
                 Begun::Copying(item, percent) => return Ok(self.preparing(&viewer, item, percent)),
             },
@@ -128,11 +131,10 @@ impl Queueing {
 
     async fn begin(
         &self,
-        caller: &Caller,
+        op: impl Fn(&Kind) -> Op + Send + Sync,
         start: Start,
         mut wait: Wait<'_>,
     ) -> Result<Begun, ApiError> {
-        let op = |queue: &Kind| operation(Some(caller.clone()), queue.clone());
         let mut failure = None;
         wait.has_fallback = start.copied.is_some();
         for &(item, ref queue) in &start.attempts {

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::author::User;
+use jam_proto::author::{Author, User};
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
@@ -79,6 +79,7 @@ impl View {
             Some(shown)
         });
         let station = self.state.library().radio().room(code).and_then(|it| it.station.as_ref());
+        let schedule = self.state.schedule(code);
         OrderPage {
             revision: self.room.revision().0,
             current: order.current.as_ref().map(|row| self.row(row, self.heard.as_ref())),
@@ -93,7 +94,16 @@ impl View {
             can_restore_lists: self.state.level() >= FeatureLevel::CONTROLS,
             removed: removed::requests_of(&self.state, code, &self.user),
             requests_closed: self.state.are_requests_closed(code),
+            wall_text: schedule.map(|it| it.wall_text.clone()).unwrap_or_default(),
+            missed_times: schedule
+                .filter(|_| self.may_schedule())
+                .map_or(0, |it| it.misses.len() as u32),
         }
+    }
+
+    fn may_schedule(&self) -> bool {
+        let author = Author::new(self.user.id(), self.state.name_of(&self.user));
+        self.state.may_schedule(self.room.code(), &author).is_ok()
     }
 
     pub fn entry_of(&self, row: &Row) -> Option<&Entry> {
@@ -142,6 +152,7 @@ impl View {
             after_ms: None,
             round: None,
             sorted: can_move_back && section == "request" && row.placement == Placement::InTurn,
+            announcement: row.by.is_announcement(),
         }
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use jam_engine::error::api_error::ApiError;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::event::Entry;
 use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::library::ItemId;
 use jam_proto::limits::{HISTORY_ENTRIES_MAX, OPERATION_BYTES_MAX};
@@ -40,8 +41,7 @@ pub(super) fn of(
     if is_evening {
         let sounding = room.at(now);
         let begun = sounding.entry.filter(|_| sounding.playing || sounding.position > Flicks::ZERO);
-        songs.entries =
-            room.history_at(now).into_iter().chain(begun).map(|entry| entry.id.0).collect();
+        songs.entries = song_ids(room.history_at(now).into_iter().chain(begun));
         let mut plays = reader.state.plays_seen_by(reader.user.id(), &code);
         plays.retain(|play| play.entry != 0);
         let older = fit_to_evening(
@@ -53,7 +53,7 @@ pub(super) fn of(
     } else if let Some(rows) = ordered_rows(reader, &code, now) {
         add_rows(reader, &rows, &mut songs);
     } else {
-        songs.entries = room.queue_head_at(now, BATCH_MAX).iter().map(|entry| entry.id.0).collect();
+        songs.entries = song_ids(room.queue_head_at(now, BATCH_MAX).into_iter());
     }
     if songs.entries.is_empty() && songs.items.is_empty() {
         let message = match is_evening {
@@ -63,6 +63,10 @@ pub(super) fn of(
         return Err(Rejection::other(ErrorCode::NoSongs, message).into());
     }
     Ok(songs)
+}
+
+fn song_ids(entries: impl Iterator<Item = Entry>) -> Vec<u64> {
+    entries.filter(|entry| !entry.added_by.is_announcement()).map(|entry| entry.id.0).collect()
 }
 
 /// How many songs a room has from its current one on.
@@ -78,7 +82,8 @@ fn ordered_rows(reader: &Reader, code: &RoomCode, now: SharedTime) -> Option<Vec
     let queue = room.queue_at(now.max(room.last_effective()));
     let tracks: BTreeMap<_, _> = queue.iter().map(|it| (order.row_of(it.id), it.track)).collect();
     let song = |row: &Row| (row.item, tracks.get(&Some(row.id)).copied());
-    let mut songs: Vec<Song> = order.current.iter().chain(&order.requests).map(song).collect();
+    let first = order.current.iter().chain(&order.requests);
+    let mut songs: Vec<Song> = first.filter(|row| !row.by.is_announcement()).map(song).collect();
     if let Some(whole) = order.list().map(|list| Members::default().whole(state, code, list)) {
         songs.extend(order.next_in(&whole).into_iter().map(|slot| song(&whole.row(slot))));
     }

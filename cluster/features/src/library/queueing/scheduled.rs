@@ -1,0 +1,78 @@
+//! Starts the list of a weekly time, as its owner's *Play* would.
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::author::Author;
+use jam_proto::convert::cut_tag;
+use jam_proto::ids::RoomCode;
+use jam_proto::library::Selection;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{Caller, ChangeOrder};
+use jam_proto::wire::v1::{QueueRequest, WeeklyTime};
+
+use super::{Queueing, Start, parse_id};
+
+impl Queueing {
+    /// What the list of a time is called. Fails if `by` could not start it now.
+    pub(in crate::library) async fn scheduled_title(
+        &self,
+        code: &RoomCode,
+        by: &Author,
+        time: &WeeklyTime,
+    ) -> Result<String, ApiError> {
+        let title = cut_tag(self.plan_scheduled(code, by, time, String::new()).await?.reply.title);
+        Ok(if title.trim().is_empty() { time.list.clone() } else { title })
+    }
+
+    /// Copies the first song, and commits the operation that `op` makes of the list's start. `seed` decides a shuffle.
+    pub(in crate::library) async fn start_scheduled(
+        &self,
+        code: &RoomCode,
+        by: &Author,
+        time: &WeeklyTime,
+        seed: String,
+        op: impl Fn(Option<ChangeOrder>) -> Op + Send + Sync,
+    ) -> Result<(), ApiError> {
+        let start = self.plan_scheduled(code, by, time, seed).await?;
+        let wait = self.waits.resume(&self.sources, &Caller::default(), false);
+        let wrapped = move |kind: &Kind| match kind {
+            Kind::ChangeOrder(list) => op(Some(list.clone())),
+            _ => op(None),
+        };
+        self.begin(wrapped, start, wait).await.map(drop)
+    }
+
+    async fn plan_scheduled(
+        &self,
+        code: &RoomCode,
+        by: &Author,
+        time: &WeeklyTime,
+        seed: String,
+    ) -> Result<Start, ApiError> {
+        let state = self.changes.group.read(Shard::clone);
+        let viewer = state.viewer(by.id(), false, Some(code));
+        let mut request = QueueRequest {
+            room: code.to_string(),
+            when: "now".to_owned(),
+            shuffle: time.shuffle,
+            request: seed,
+            user: by.name().to_owned(),
+            ..QueueRequest::default()
+        };
+        match parse_id(&time.list)? {
+            Selection::Track(_) => {
+                let message = "a schedule plays from the library; add this song to it first";
+                return Err(ApiError::Invalid(message.to_owned()));
+            }
+            // As a list of one, a song replaces what the room has played before.
+            Selection::Song(id) => {
+                request.title = cut_tag(state.item_for(&viewer, id)?.details().title);
+                request.ids.push(time.list.clone());
+            }
+            _ => request.id.clone_from(&time.list),
+        }
+        let members = self.members.clone();
+        self.changes.compute(move || Start::of(&state, &members, &viewer, &request)).await?
+    }
+}

@@ -1,0 +1,201 @@
+//! The leader fires the times that are due, and queues the announcements that repeat.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::metrics::labels::ShortHash;
+use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::ids::RoomCode;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::change_schedule::Kind;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{
+    ChangeOrder, ChangeSchedule, FireTime, StoredSchedule, StoredTime, TimeMark, library_change,
+};
+use jam_proto::wire::v1::WeeklyTime;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::sleep;
+
+use super::calendar::{self, Occurrence};
+use crate::library::changes::{Changes, operation};
+use crate::library::queueing::{Queueing, is_temporary};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// After a failure that may pass.
+const BACKOFF: Duration = Duration::from_secs(5);
+const MARK_TIMEOUT: Duration = Duration::from_secs(2);
+/// A time that is found later than this was due while the cluster had no leader.
+const PUNCTUAL_SECS: i64 = 5;
+/// By then the speakers are back, and those that did not outlast the outage have left their lists.
+const SPEAKERS_RETURN_SECS: i64 = 20;
+
+/// Each room fires in a task of its own, one time after the other, so that a slow source holds up no other room.
+pub struct RunSchedules {
+    queueing: Queueing,
+    tasks: JoinSet<()>,
+    running: BTreeMap<RoomCode, AbortHandle>,
+    /// The term and the minute of the last look at the times. They become due only at full minutes.
+    checked: Option<(u64, i64)>,
+}
+
+impl RunSchedules {
+    pub fn new(queueing: Queueing) -> Self {
+        Self { queueing, tasks: JoinSet::new(), running: BTreeMap::new(), checked: None }
+    }
+}
+
+impl Job for RunSchedules {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL
+    }
+
+    fn clean_up(&mut self) {
+        while self.tasks.try_join_next().is_some() {
+            // Its room may have another time that is due.
+            self.checked = None;
+        }
+        self.running.retain(|_, task| !task.is_finished());
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        let state = leader.group.read(Shard::clone);
+        if state.schedules().next().is_none() {
+            return;
+        }
+        let changes = self.queueing.changes.clone();
+        let clips = state.due_clips(leader.clock.now());
+        let now_unix = changes.people.now_unix();
+        let checked = Some((leader.group.status().term, now_unix.div_euclid(60)));
+        if self.checked != checked {
+            let queueing = self.queueing.clone();
+            let Ok(due) = changes.compute(move || Firing::all(&queueing, &state, now_unix)).await
+            else {
+                return;
+            };
+            self.checked = checked;
+            for firing in due {
+                let tasks = &mut self.tasks;
+                let running = self.running.entry(firing.room.clone());
+                running.or_insert_with(|| tasks.spawn(firing.run(leader.clone())));
+            }
+        }
+        for (room, id) in clips {
+            let op = change(&changes, &room, Kind::PlayDueClip(id));
+            if let Err(error) = changes.propose(op).await {
+                return tracing::debug!(%error, "could not queue an announcement");
+            }
+        }
+    }
+}
+
+/// One occurrence that is due.
+struct Firing {
+    queueing: Queueing,
+    room: RoomCode,
+    stored: StoredTime,
+    time: WeeklyTime,
+    due: Occurrence,
+}
+
+impl Firing {
+    /// The earliest of each room.
+    fn all(queueing: &Queueing, state: &Shard, now_unix: i64) -> Vec<Self> {
+        let earliest = |(room, schedule): (&RoomCode, &StoredSchedule)| {
+            let pending = schedule.times.iter().filter_map(|stored| {
+                calendar::pending(stored, now_unix).first().map(|due| (stored, *due))
+            });
+            let (stored, due) = pending.min_by_key(|(_, due)| due.due_unix)?;
+            (due.due_unix <= now_unix).then(|| Self {
+                queueing: queueing.clone(),
+                room: room.clone(),
+                stored: stored.clone(),
+                time: stored.time.clone().unwrap_or_default(),
+                due,
+            })
+        };
+        state.schedules().filter_map(earliest).collect()
+    }
+
+    async fn run(self, leader: Leader) {
+        let may_wait = PUNCTUAL_SECS..FireTime::LATE_SECS_MAX - 2 * SPEAKERS_RETURN_SECS;
+        if !self.time.speakers.is_empty() && may_wait.contains(&self.late_secs()) {
+            sleep(Duration::from_secs(SPEAKERS_RETURN_SECS.unsigned_abs())).await;
+        }
+        // Empty, it has the log say that the time was too late.
+        let mut failure = String::new();
+        while self.late_secs() <= FireTime::LATE_SECS_MAX {
+            if !has_majority(&leader).await {
+                return;
+            }
+            let Err(error) = self.attempt().await else { return };
+            if error.code() == ErrorCode::Stale {
+                return;
+            }
+            // A music folder that is offline may come back.
+            if !is_temporary(&error) && error.code() != ErrorCode::NotCopied {
+                failure = error.to_string();
+                break;
+            }
+            if error.kind() == ErrorKind::Refused || error.code() == ErrorCode::Unavailable {
+                failure = format!("it kept failing for ten minutes: {error}");
+            }
+            sleep(BACKOFF).await;
+        }
+        self.give_up(failure).await;
+    }
+
+    async fn attempt(&self) -> Result<(), ApiError> {
+        let changes = &self.queueing.changes;
+        let by = changes.group.read(|state| state.scheduler_of(&self.room, &self.stored))?;
+        if self.time.list.is_empty() {
+            return changes.commit(self.op(None, String::new())).await.map(drop);
+        }
+        // Each attempt shuffles alike, and so finds the copy that an earlier one began.
+        let seed = format!("{} {} {}", self.room, self.time.id, self.due.date);
+        let op = |list| self.op(list, String::new());
+        self.queueing.start_scheduled(&self.room, &by, &self.time, seed, op).await
+    }
+
+    async fn give_up(&self, failure: String) {
+        let outcome = self.queueing.changes.commit(self.op(None, failure)).await;
+        let room = ShortHash::of_room(self.room.as_str());
+        match outcome {
+            Ok(_) => tracing::warn!(%room, time = self.time.id, "a scheduled time did not fire"),
+            Err(error) => tracing::debug!(%room, %error, "could not record a missed time"),
+        }
+    }
+
+    fn op(&self, list: Option<ChangeOrder>, failure: String) -> Op {
+        let changes = &self.queueing.changes;
+        let fire = FireTime {
+            id: self.time.id,
+            version: self.stored.version,
+            date: self.due.date,
+            due_unix: self.due.due_unix,
+            read_at: changes.clock.now().0,
+            failure,
+            list,
+        };
+        change(changes, &self.room, Kind::Fire(fire))
+    }
+
+    fn late_secs(&self) -> i64 {
+        self.queueing.changes.people.now_unix() - self.due.due_unix
+    }
+}
+
+/// A lease outlasts the majority by a moment. An entry that is proposed then would wait in the log, and fire after the outage.
+async fn has_majority(leader: &Leader) -> bool {
+    leader.has(RunSchedules::NEEDS)
+        && leader.group.propose(Op::TimeMark(TimeMark {}), MARK_TIMEOUT).await.is_ok()
+}
+
+fn change(changes: &Changes, room: &RoomCode, kind: Kind) -> Op {
+    let now_unix = changes.people.now_unix();
+    let change = ChangeSchedule { room: room.to_string(), now_unix, kind: Some(kind) };
+    operation(None, library_change::Kind::ChangeSchedule(change))
+}
