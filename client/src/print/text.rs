@@ -165,6 +165,9 @@ pub fn pad(text: &str, width: usize) -> String {
     fitted + &" ".repeat(missing)
 }
 
+pub(crate) const MISSED_TIME: &str =
+    "a scheduled time did not fire, or only in part; `jam schedule` says why";
+
 pub(crate) const EVENING_OVER: &str = "the last song is over; `jam recap` shows the evening";
 
 /// Why a room is silent after its last song.

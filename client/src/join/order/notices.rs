@@ -58,6 +58,11 @@ impl OrderNotices {
                 EventKind::Enqueued { .. } if was_closed => continue,
                 _ => {}
             }
+            if let EventKind::Enqueued { entry, .. } = &event.kind
+                && entry.added_by.is_announcement()
+            {
+                words = text::clean(&format!("announcement: {}", entry.title));
+            }
             if let (EventKind::Enqueued { entry, .. }, Some(order)) = (&event.kind, order) {
                 let album = order.row_of(entry.id).filter(|row| row.group != 0);
                 if order.list_of(entry).is_some()
@@ -72,6 +77,9 @@ impl OrderNotices {
             notices.push((Some(event), words));
         }
         if let Some(order) = order {
+            if order.head.missed_times > self.known.as_ref().map_or(0, |it| it.head.missed_times) {
+                notices.push((None, text::MISSED_TIME.to_owned()));
+            }
             match self.known.replace(order.clone()) {
                 Some(before) => notices.extend(change(&before, order).map(|words| (None, words))),
                 None => self.groups.extend(order.rows.values().map(|row| row.group)),
@@ -132,6 +140,16 @@ mod tests {
         assert_eq!(take(&mut notices, 4, false), ["requests are open again"]);
         clear(&mut notices, 5);
         assert_eq!(take(&mut notices, 5, false), ["cleared"]);
+    }
+
+    #[test]
+    fn the_owner_is_told_once_of_each_missed_time() {
+        let mut notices = OrderNotices::default();
+        let told = [1, 1, 2, 0].map(|missed_times| {
+            let page = OrderPage { missed_times, ..OrderPage::default() };
+            notices.take(Some(&Arc::new(OrderWindow::new(page))), 0).len()
+        });
+        assert_eq!(told, [1, 0, 1, 0]);
     }
 
     #[test]

@@ -1,0 +1,256 @@
+//! `jam schedule`, `jam announce` and `jam wall`.
+
+mod show;
+
+use std::path::Path;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::library::Selection;
+use jam_proto::playlists::LIKES;
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::schedule_client::ScheduleClient;
+use serde_json::json;
+
+use super::catalog::{Catalog, is_id};
+use super::once;
+use crate::cli::target::Target;
+use crate::cli::{Options, ScheduleVerb, StartArgs, TimeVerb, When};
+use crate::error::Failure;
+use crate::print::output::{Output, unwritten};
+use crate::print::text;
+use crate::songs::order::Plan;
+use crate::songs::prepare::Preparer;
+use crate::songs::upload::upload;
+
+/// The schedule of one room.
+struct Editor<'a> {
+    options: &'a Options,
+    target: Target,
+    room: String,
+    user: String,
+    output: Output,
+}
+
+/// A change. Its room, user and request id are filled in when it is sent.
+#[derive(Clone, Debug)]
+enum Change {
+    Save(wire::WeeklyTime),
+    Announce(wire::AnnounceRequest),
+    Remove(u64),
+    Dismiss(u64),
+    Wall(String),
+}
+
+pub(super) async fn run(
+    options: &Options,
+    verb: ScheduleVerb,
+    output: Output,
+) -> Result<(), Failure> {
+    let target = Target::find(options, None).await?;
+    let room = target.room.to_string();
+    let mut editor = Editor { options, target, room, user: options.user()?, output };
+    match verb {
+        ScheduleVerb::Schedule { verb } => editor.times(verb.unwrap_or(TimeVerb::List)).await,
+        ScheduleVerb::Announce { clip, every, title } => {
+            editor.announce(&clip, every, title.unwrap_or_default()).await
+        }
+        ScheduleVerb::Wall { words, clear } => editor.wall(words.join(" "), clear).await,
+    }
+}
+
+impl Editor<'_> {
+    async fn times(&mut self, verb: TimeVerb) -> Result<(), Failure> {
+        let time = match verb {
+            TimeVerb::List => {
+                show::all(&self.read().await?, self.output);
+                return Ok(());
+            }
+            TimeVerb::Remove { number } => return self.remove(number).await,
+            TimeVerb::Dismiss => return self.dismiss().await,
+            TimeVerb::Start(args) => self.start(args).await?,
+            TimeVerb::LastSong(when) => weekly("last-song", when)?,
+            TimeVerb::Pause(when) => weekly("pause", when)?,
+            TimeVerb::On { number } => wire::WeeklyTime { off: false, ..self.time(number).await? },
+            TimeVerb::Off { number } => wire::WeeklyTime { off: true, ..self.time(number).await? },
+        };
+        let reply = self.send(Change::Save(time)).await?;
+        let times = reply.schedule.unwrap_or_default().times;
+        let saved = times.into_iter().find(|time| time.id == reply.id);
+        let saved = saved.unwrap_or(wire::WeeklyTime { id: reply.id, ..Default::default() });
+        self.output.show(|| json!(saved), || show::time(&saved));
+        Ok(())
+    }
+
+    async fn start(&self, args: StartArgs) -> Result<wire::WeeklyTime, Failure> {
+        let words = args.words.join(" ");
+        let list = if words.is_empty() && (args.all || args.shuffle) {
+            Selection::Library.to_string()
+        } else if words.is_empty() || words == LIKES || is_id(&words) {
+            words
+        } else {
+            Catalog::of(self.options, &self.target)?.best_match(&words, "").await?.id
+        };
+        let by_name = |name| wire::ScheduledSpeaker { id: String::new(), name };
+        Ok(wire::WeeklyTime {
+            list,
+            shuffle: args.shuffle,
+            speakers: args.speakers.into_iter().map(by_name).collect(),
+            volume: args.speaker_volume,
+            ..weekly("start", args.when)?
+        })
+    }
+
+    async fn time(&mut self, number: u64) -> Result<wire::WeeklyTime, Failure> {
+        let time = self.read().await?.times.into_iter().find(|time| time.id == number);
+        let time = time.ok_or_else(|| unknown("time", number))?;
+        // These change by themselves, and would make a second run of this command another request.
+        Ok(wire::WeeklyTime { next_unix: 0, fired_unix: 0, ..time })
+    }
+
+    async fn remove(&mut self, number: u64) -> Result<(), Failure> {
+        self.send(Change::Remove(number)).await?;
+        self.output.show(|| json!({"removed": number}), || format!("removed {number}"));
+        Ok(())
+    }
+
+    /// Only misses that were printed are dismissed, so none is lost unread.
+    async fn dismiss(&mut self) -> Result<(), Failure> {
+        let misses = self.read().await?.misses;
+        misses.iter().for_each(|miss| self.output.show(|| json!(miss), || show::miss(miss)));
+        match misses.last() {
+            None => self.output.remark("no time was missed"),
+            Some(_) if unwritten().is_some() => {}
+            Some(last) => {
+                self.send(Change::Dismiss(last.number)).await?;
+                self.output.remark("dismissed");
+            }
+        }
+        Ok(())
+    }
+
+    async fn announce(
+        &mut self,
+        clip: &Path,
+        every_minutes: Option<u32>,
+        title: String,
+    ) -> Result<(), Failure> {
+        // Somebody who does not own the room learns that before the upload.
+        let known = self.read().await?.announcements;
+        let number = clip.to_str().and_then(|word| word.parse::<u64>().ok());
+        let track = match number {
+            Some(number) => {
+                let found = known.into_iter().find(|it| it.id == number);
+                found.ok_or_else(|| unknown("announcement", number))?.track
+            }
+            None => self.upload(clip).await?,
+        };
+        let next = every_minutes.is_none();
+        let asked =
+            wire::AnnounceRequest { track, title, every_minutes, next, ..Default::default() };
+        let reply = self.send(Change::Announce(asked)).await?;
+        let clips = reply.schedule.unwrap_or_default().announcements;
+        let saved = clips.into_iter().find(|clip| clip.id == reply.id);
+        let saved = saved.unwrap_or(wire::Announcement { id: reply.id, ..Default::default() });
+        self.output.show(|| json!(saved), || show::announcement(&saved));
+        if next {
+            self.output.remark("it is next in the queue");
+        }
+        Ok(())
+    }
+
+    /// Returns the track in hex.
+    async fn upload(&mut self, file: &Path) -> Result<String, Failure> {
+        let plan = Plan::of(&[file.to_owned()])?;
+        if plan.files.len() != 1 {
+            return Err(Failure::Usage("an announcement is one audio file".to_owned()));
+        }
+        let song = Preparer::default().prepare(&plan, 0).await?;
+        let uploaded =
+            upload(&mut self.target.cluster, &song, self.options.deadline, |_| {}).await?;
+        Ok(hex::encode(uploaded.track.id))
+    }
+
+    async fn wall(&mut self, words: String, clear: bool) -> Result<(), Failure> {
+        let schedule = match words.is_empty() && !clear {
+            true => self.read().await?,
+            false => self.send(Change::Wall(words)).await?.schedule.unwrap_or_default(),
+        };
+        let shown = schedule.wall_text;
+        self.output.show(
+            || json!({"wall_text": shown}),
+            || match shown.is_empty() {
+                true => "the wall has no text".to_owned(),
+                false => format!("the wall says: {}", text::clean(&shown)),
+            },
+        );
+        Ok(())
+    }
+
+    async fn read(&mut self) -> Result<wire::RoomSchedule, Failure> {
+        let asked = wire::ShowScheduleRequest { room: self.room.clone(), user: self.user.clone() };
+        let asking = self.target.cluster.ask("the schedule", async |node, _| {
+            node.service(ScheduleClient::new).show(asked.clone()).await
+        });
+        asking.await
+    }
+
+    async fn send(&mut self, change: Change) -> Result<wire::ScheduleReply, Failure> {
+        let Self { options, target, room, user, .. } = self;
+        let content = (room.clone(), change.clone());
+        let user = user.clone();
+        let sending = once::change(
+            options,
+            &mut target.cluster,
+            "the schedule",
+            &content,
+            async |node, request| {
+                let mut client = node.service(ScheduleClient::new);
+                let (room, change) = content.clone();
+                let user = user.clone();
+                match change {
+                    Change::Save(time) => {
+                        let time = Some(time);
+                        client.save_time(wire::SaveTimeRequest { room, time, request, user }).await
+                    }
+                    Change::Announce(asked) => {
+                        client
+                            .announce(wire::AnnounceRequest { room, request, user, ..asked })
+                            .await
+                    }
+                    Change::Remove(id) => {
+                        client.remove(wire::UnscheduleRequest { room, id, request, user }).await
+                    }
+                    Change::Dismiss(through) => {
+                        let asked = wire::DismissMissesRequest { room, through, request, user };
+                        client.dismiss(asked).await
+                    }
+                    Change::Wall(text) => {
+                        let asked = wire::WallTextRequest { room, text, request, user };
+                        client.set_wall_text(asked).await
+                    }
+                }
+            },
+        );
+        sending.await
+    }
+}
+
+fn weekly(action: &str, when: When) -> Result<wire::WeeklyTime, Failure> {
+    let own_zone = || Some(jiff::tz::TimeZone::try_system().ok()?.iana_name()?.to_owned());
+    let zone = when.zone.or_else(own_zone).ok_or_else(|| {
+        let advice = "this machine's time zone has no name; give one, such as --zone Europe/Berlin";
+        Failure::Usage(advice.to_owned())
+    })?;
+    Ok(wire::WeeklyTime {
+        days: when.days.iter().flat_map(|days| days.numbers()).collect(),
+        minute: when.minute,
+        zone,
+        action: action.to_owned(),
+        ..Default::default()
+    })
+}
+
+fn unknown(what: &str, number: u64) -> Failure {
+    let message = format!("this room has no {what} {number}; `jam schedule` lists them");
+    Failure::refused(ErrorCode::ItemUnknown, message)
+}

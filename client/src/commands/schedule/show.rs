@@ -1,0 +1,105 @@
+//! A schedule as text.
+
+use jam_proto::wire::v1::{Announcement, MissedTime, RoomSchedule, WeeklyTime};
+use serde_json::json;
+
+use crate::print::output::Output;
+use crate::print::{dates, text};
+
+const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
+
+pub(super) fn all(schedule: &RoomSchedule, output: Output) {
+    let RoomSchedule { times, announcements, misses, wall_text } = schedule;
+    let mut lines: Vec<String> = times.iter().map(time).collect();
+    lines.extend(announcements.iter().map(announcement));
+    if !wall_text.is_empty() {
+        lines.push(format!("the wall says: {}", text::clean(wall_text)));
+    }
+    lines.extend(misses.iter().map(miss));
+    if lines.is_empty() {
+        lines.push("nothing is scheduled; `jam schedule --help` has examples".to_owned());
+    }
+    output.show(|| json!(schedule), || lines.join("\n"));
+    if !misses.is_empty() {
+        output.remark("`jam schedule dismiss` forgets the times that did not fire");
+    }
+}
+
+/// `  1  weekdays 07:00 Europe/Berlin: start Morning, on Bedroom at volume 30; next 2027-01-04 07:00 CET`
+pub(super) fn time(time: &WeeklyTime) -> String {
+    let mut what = match time.action.as_str() {
+        "start" if time.list_title.is_empty() => "resume".to_owned(),
+        "start" if time.shuffle => format!("shuffle {}", time.list_title),
+        "start" => format!("start {}", time.list_title),
+        other => other.replace('-', " "),
+    };
+    if !time.speakers.is_empty() {
+        let names: Vec<&str> = time.speakers.iter().map(|it| it.name.as_str()).collect();
+        what += &format!(", on {}", names.join(" and "));
+    }
+    if let Some(volume) = time.volume {
+        what += &format!(" at volume {volume}");
+    }
+    let next = match time.next_unix {
+        0 => "off".to_owned(),
+        unix => format!("next {}", dates::minute(unix)),
+    };
+    let clock = format!("{:02}:{:02}", time.minute / 60, time.minute % 60);
+    let when = format!("{} {clock} {}", days(&time.days), time.zone);
+    format!("{:>3}  {}", time.id, text::clean(&format!("{when}: {what}; {next}")))
+}
+
+fn days(days: &[u32]) -> String {
+    match days {
+        [1, 2, 3, 4, 5, 6, 7] => "daily".to_owned(),
+        [1, 2, 3, 4, 5] => "weekdays".to_owned(),
+        [6, 7] => "weekends".to_owned(),
+        _ => {
+            let named = (1..).zip(DAYS).filter(|(number, _)| days.contains(number));
+            named.map(|(_, name)| name).collect::<Vec<_>>().join(",")
+        }
+    }
+}
+
+pub(super) fn announcement(clip: &Announcement) -> String {
+    let when = match clip.every_minutes {
+        0 => "on request".to_owned(),
+        minutes => format!("every {}", text::count(minutes as usize, "minute")),
+    };
+    let lost = if clip.lost { "; its clip is lost, so announce the file again" } else { "" };
+    format!("{:>3}  {when}: announce {}{lost}", clip.id, text::clean(&clip.title))
+}
+
+pub(super) fn miss(miss: &MissedTime) -> String {
+    let outcome = if miss.partly { "fired only in part" } else { "did not fire" };
+    let due = dates::minute(miss.due_unix);
+    text::clean(&format!(
+        "time {} ({}) {outcome} at {due}: {}",
+        miss.time, miss.action, miss.reason
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::wire::v1::ScheduledSpeaker;
+
+    use super::*;
+
+    #[test]
+    fn a_time_says_when_and_what() {
+        let alarm = WeeklyTime {
+            id: 2,
+            days: vec![1, 3],
+            minute: 425,
+            zone: "UTC".into(),
+            action: "start".into(),
+            list_title: "Morning".into(),
+            speakers: vec![ScheduledSpeaker { id: String::new(), name: "Bedroom".into() }],
+            volume: Some(30),
+            off: true,
+            ..Default::default()
+        };
+        let wanted = "  2  Mon,Wed 07:05 UTC: start Morning, on Bedroom at volume 30; off";
+        assert_eq!(time(&alarm), wanted);
+    }
+}
