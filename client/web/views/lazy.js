@@ -42,6 +42,7 @@ export const lazy = {
   party: () => styled('party', import('./party/party.js')),
   recap: () => styled('party', import('./party/recap.js')),
   wishes: () => styled('party', import('./party/wishes.js')),
+  schedule: () => styled('schedule', import('./schedule/schedule.js')),
   // Last: tests wait for it before they stop the page's node.
   wall: () => styled('party', import('./room/wall.js')),
 };

@@ -8,6 +8,7 @@ import { button, h, iconButton, lines, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { attempt } from '../../ui/overlays.js';
 import { slots } from '../player/player.js';
+import { startMissedTimes } from '../schedule/links.js';
 import { openRequests } from './last-song.js';
 import { reactButton } from './reactions.js';
 
@@ -19,6 +20,7 @@ let offered = null;
 const isAtParty = () => visit.isJam && !visit.isWall;
 
 export function startParty() {
+  startMissedTimes();
   live(
     undefined,
     () => [isAtParty(), !visit.current],

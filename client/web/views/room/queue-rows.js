@@ -37,7 +37,8 @@ export function headingRow({ section, title, count }) {
 /** @param {List} list @param {Waiting} item @param {number} index @param {boolean} isWhole Of the order. */
 export function waitingRow(list, item, index, isWhole) {
   const [{ song, section, own }, title] = [item, titleOf(item)];
-  const mayRemove = visit.may('remove') || (own && visit.may('edit_own'));
+  const mayRemove = item.announcement ? visit.isDj : visit.may('remove') || (own && visit.may('edit_own'));
+  const mayMove = visit.may('move') && !item.announcement;
   const follower = () => songAt(list, index + 1);
   const drop = () => attempt(async () => remove(item, await follower()));
   const playNow = () => [sound.listenIfAlone(), attempt(() => play(item))];
@@ -49,7 +50,7 @@ export function waitingRow(list, item, index, isWhole) {
     /** @type {import('../../ui/overlays.js').MenuItem[]} */
     const queueing = [
       visit.isDj && ['play', 'Play now', playNow],
-      visit.may('move') && item.at > 0 && ['skip', 'Play next', () => moveBefore(0)],
+      mayMove && item.at > 0 && ['skip', 'Play next', () => moveBefore(0)],
       noteItem(item),
       mayRemove && ['close', 'Remove from the queue', drop],
       mayRemove && group && ['close', `Remove all of ${group}`, () => removeGroup(item.row, group)],
@@ -61,7 +62,7 @@ export function waitingRow(list, item, index, isWhole) {
   const isShared = visit.isJam && section === 'request';
   const names = lines(
     title,
-    (isShared || section === 'pick') && h('span', 'who', own ? 'you' : item.by),
+    (isShared || section === 'pick' || item.announcement) && h('span', 'who', own ? 'you' : item.by),
     song.artist && h('span', 'credit', artistLinks(song)),
   );
   const remarks = dotted([isShared && item.after_ms !== null && h('span', 'wait', waitOf(item)), item.note]);
@@ -73,12 +74,12 @@ export function waitingRow(list, item, index, isWhole) {
     h('div', 'main', cover(song), names),
     h('span', 'album quiet', albumLink(song)),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
-    h('span', 'upvotes', isShared && isWhole && upvoteButton(item)),
-    mayRemove && !visit.may('move') && iconButton('close', `Remove ${title}`, drop, { className: 'remove' }),
+    h('span', 'upvotes', isShared && isWhole && !item.announcement && upvoteButton(item)),
+    mayRemove && !mayMove && iconButton('close', `Remove ${title}`, drop, { className: 'remove' }),
     (!!song.id || mayRemove) &&
       iconButton('more', `More about ${title}`, more, { id: `more-${item.row}`, className: 'more' }),
     // Any move makes a request of a pick, so it only has *Play next*.
-    visit.may('move') &&
+    mayMove &&
       !(isWhole && section === 'pick') &&
       grip(list, { index, id: `move-${item.row}`, title }, moveBefore),
   );

@@ -10,7 +10,7 @@ import { titleOf } from '../../state/queue.js';
 import { headings } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
-import { avatar, button, fill, h, lines, live } from '../../ui/dom.js';
+import { avatar, button, fill, h, lines, live, write } from '../../ui/dom.js';
 import { qrCode } from '../../ui/share.js';
 import { wallRecap } from '../party/recap.js';
 import { wallNews } from '../party/wall-news.js';
@@ -59,6 +59,7 @@ export async function wallView({ signal, id }) {
     upNext(signal),
     ...guestLink(signal, secret),
     live(signal, isOver, () => isOver() && wallRecap(), h('div', { id: 'wall-end' })),
+    ownersText(signal),
     wallNews(signal),
     stayAwake(signal),
   );
@@ -88,6 +89,21 @@ function upNext(signal) {
       return h('li', '', title && h('h2', 'eyebrow', title), cover(row.song, 'medium'), names);
     });
     fill(root, items);
+  };
+  watchOrder(signal, load);
+  load();
+  return root;
+}
+
+/** It stays while the wall has no connection. @param {AbortSignal} signal */
+function ownersText(signal) {
+  const root = h('p', { id: 'wall-text', dir: 'auto' });
+  let loads = 0;
+  const load = async () => {
+    const own = ++loads;
+    const order = await showOrder(0, NEXT_SONGS);
+    // An older node sends no text.
+    if (own === loads && order.isWhole) write(root, order.wall_text ?? '');
   };
   watchOrder(signal, load);
   load();

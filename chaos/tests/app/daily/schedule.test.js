@@ -1,0 +1,87 @@
+// An owner sets up a room in Chromium: a weekly time, an announcement that a guest cannot skip, and the wall's text.
+
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { launch } from '../browsers.js';
+import { writeCollection, writeSong } from '../collection.js';
+import { Server } from '../server.js';
+import { shoot } from '../shots.js';
+import { Tab } from '../tab.js';
+
+const OFFER = 'Happy <b>hour</b> until 8';
+const server = new Server();
+let browser, ann, sam, wall, room;
+
+before(async () => {
+  writeCollection(server.music, 1, 3);
+  await server.start();
+  server.claimAndScan();
+  room = server.jam('create', 'The Anchor').room;
+  server.jam('play', '--all');
+  browser = await launch('chromium');
+  ann = await Tab.open(browser, 'desktop');
+  sam = await Tab.open(browser, 'phone');
+  wall = await Tab.open(browser, 'desktop');
+  await ann.logIn(server.url, 'Ann');
+  await ann.go(`/j/${room}`);
+  await ann.tap('#as-remote');
+  const { link } = server.jam('invite');
+  await sam.enter(link, 'Sam');
+  await wall.load(link.replace('#', '/screen#'));
+  await ann.tap('#view .chips a', 'Settings');
+  await ann.tap('#open-schedule');
+});
+after(() => Promise.all([browser?.close(), server.remove()]));
+
+test('times from the page and the terminal are one schedule', async () => {
+  await ann.tap('#add-time');
+  await ann.tap('.days button', 'Friday');
+  await shoot(ann, 'schedule-time');
+  await ann.tap('#submit');
+  await ann.says('#times', '07:00 Mon, Tue, Wed, Thu');
+  await ann.says('#times', 'Shuffle All songs');
+  // Two days ahead, so that it cannot fire during this test.
+  const day = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'][(new Date().getUTCDay() + 2) % 7];
+  server.jam('schedule', 'last-song', '23:45', '--days', day, '--zone', 'UTC');
+  await ann.says('#times', 'Call the last song');
+  await ann.tap('#times button', 'Remove 07:00');
+  await ann.lacks('#time-1');
+  await ann.tap('#undo');
+  await ann.says('#times', '07:00');
+  server.jam('schedule', 'off', '3');
+  await ann.says('#time-3:not(:checked)');
+  assert.equal(server.jam('me', 'export').schedules[0].times.length, 2);
+});
+
+test('a guest cannot skip an announcement, and the history leaves it out', async () => {
+  writeSong(`${server.dir}/clip.wav`, { secs: 100, title: 'Last orders' });
+  await ann.tap('#add-announcement');
+  await (await ann.page.$('#clip')).uploadFile(`${server.dir}/clip.wav`);
+  await ann.fill('#every', '30');
+  await shoot(ann, 'schedule-announcement');
+  await ann.tap('#submit');
+  await ann.says('#announcements', 'Every 30 minutes');
+  await sam.says('#vote');
+  await ann.tap('#announcements button', 'Play next');
+  await wall.says('#wall .next', 'Last orders');
+  server.jam('skip');
+  await wall.says('#title', 'Last orders');
+  await sam.lacks('#vote');
+  server.jam('skip');
+  await sam.says('#vote');
+  assert.notEqual(server.jam('history').title, 'Last orders');
+});
+
+test('the wall shows the owner’s text as text', async () => {
+  await ann.tap('#edit-wall-text');
+  await ann.fill('#text', `${OFFER}\n`);
+  await wall.says('#wall-text', OFFER);
+  await shoot(ann, 'schedule');
+  await shoot(wall, 'wall-text');
+  server.jam('wall', '--clear');
+  await wall.lacks('#wall-text:not(:empty)');
+  assert.deepEqual(
+    [ann, sam, wall].flatMap((tab) => tab.problems),
+    [],
+  );
+});
