@@ -50,6 +50,7 @@ pub(crate) mod playlists;
 pub mod progress;
 pub mod replay;
 pub mod rules;
+pub(crate) mod schedules;
 pub mod shared_time;
 pub mod sometimes;
 pub mod songs;

@@ -57,6 +57,9 @@ pub struct Sim {
     /// Instead, stop the cluster for minutes to days, with and without a listener that plays on; 10 seeds cover all cases
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth"])]
     outages: bool,
+    /// Have a weekly time fall due around the outage or a failover; 12 seeds cover all causes
+    #[arg(long, requires = "outages")]
+    schedules: bool,
     /// How many seeds run at the same time
     #[arg(long, value_name = "N", default_value_t = std::thread::available_parallelism().map_or(1, usize::from))]
     jobs: usize,
@@ -112,7 +115,12 @@ impl Sim {
     /// Runs it. The exit code after Jepsen's: 0 all held, 1 broken, 2 it can't be told.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
         if self.outages {
-            return super::outages::run(&self.seeds.0, self.planted.as_deref(), output);
+            return super::outages::run(
+                &self.seeds.0,
+                self.schedules,
+                self.planted.as_deref(),
+                output,
+            );
         }
         if self.departures || self.growth {
             return super::departures::run(&self.seeds.0, self.growth, output);

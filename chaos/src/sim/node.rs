@@ -192,6 +192,11 @@ impl SimNode {
         self.lock_state().as_ref().map(|(index, _)| *index)
     }
 
+    /// Looks at its state and the index of its last entry, if it runs.
+    pub(super) fn look<T>(&self, look: impl FnOnce(u64, &Shard) -> T) -> Option<T> {
+        self.lock_state().as_ref().map(|(index, state)| look(*index, state))
+    }
+
     /// Notes what its state is.
     pub fn tell_state(&self) {
         if let Some((index, state)) = self.lock_state().as_ref() {

@@ -3,6 +3,7 @@
 //! The checker sees only what listeners hear: one that was there before, and one that joins afterwards.
 
 mod audience;
+mod schedules;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::{Command, Stdio};
@@ -89,10 +90,17 @@ impl Case {
     }
 }
 
-/// Runs each seed in a process of its own, and returns the exit code.
-pub(super) fn run(seeds: &[u64], planted: Option<&str>, output: Output) -> Result<u8> {
+/// Runs each seed in a process of its own, and returns the exit code. With `has_schedule`, a weekly time is checked instead of
+/// the music.
+pub(super) fn run(
+    seeds: &[u64],
+    has_schedule: bool,
+    planted: Option<&str>,
+    output: Output,
+) -> Result<u8> {
     if let Ok(seed) = std::env::var(SEED_VARIABLE) {
         planted.map(plant).transpose()?;
+        let simulate = if has_schedule { schedules::simulate } else { simulate };
         output.say(simulate(seed.parse()?)?);
         return Ok(0);
     }
@@ -100,6 +108,7 @@ pub(super) fn run(seeds: &[u64], planted: Option<&str>, output: Output) -> Resul
     for &seed in seeds {
         let mut child = Command::new(std::env::current_exe()?);
         child.args(["sim", "--outages"]).args(planted.map(|bug| format!("--planted={bug}")));
+        child.args(has_schedule.then_some("--schedules"));
         child.env_clear().env(SEED_VARIABLE, seed.to_string());
         child.envs(std::env::var_os("JAM_LOG").map(|filter| ("JAM_LOG", filter)));
         let ran = child.stderr(Stdio::inherit()).output().context("can't start a simulation")?;
@@ -179,6 +188,7 @@ fn play(seed: u64, case: &Case, draws: &mut Stream) -> Result<Outage> {
 struct Scene {
     hosts: SimHosts,
     director: Director,
+    nodes: Vec<SimNode>,
     context: WorkloadContext,
     time: Arc<Time>,
 }
@@ -207,11 +217,12 @@ impl Scene {
         add(&listener_name(1));
         add(&listener_name(2));
 
+        let nodes = sim_nodes.values().cloned().collect();
         let director = Director::new(&recorder, sim_nodes, orders, None);
         director.start_nodes(&mut hosts)?;
         let context = stage::context(&plan, &recorder);
         hosts.start(OFFICE, audience::fill_room(office.world(), context.clone()))?;
-        let mut scene = Self { hosts, director, context, time };
+        let mut scene = Self { hosts, director, nodes, context, time };
         while scene.hosts.is_running(OFFICE) {
             ensure!(scene.hosts.elapsed() < START_TIMEOUT, "the room was not filled");
             scene.hosts.step()?;
