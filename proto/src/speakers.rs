@@ -2,15 +2,18 @@
 //!
 //! A hand-off concerns one account in one room. Whether a speaker is alive is not in the log: the leader removes the dead ones.
 
+pub(crate) mod house;
+
 use std::sync::Arc;
 
 use imbl::OrdMap;
 
+use self::house::House;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::PersonId;
-use crate::wire::log::v1::{AccountSpeakers, SpeakersSnapshot};
+use crate::wire::log::v1::{AccountSpeakers, SpeakersSnapshot, StoredHouseSpeaker};
 use crate::wire::v1::Speaker;
 
 /// Speakers of one account.
@@ -23,9 +26,14 @@ pub struct Speakers {
     /// How many of an account's speakers may sound at once; 0: all.
     pub(crate) cap: u32,
     accounts: OrdMap<PersonId, Arc<AccountSpeakers>>,
+    pub(crate) house: House,
 }
 
 impl Speakers {
+    /// In this header, a borrowed speaker sends the id of its run.
+    #[doc(hidden)]
+    pub const HEADER: &str = "jam-speaker";
+
     /// Rises with each change of any account.
     pub fn revision(&self) -> u64 {
         self.revision
@@ -36,7 +44,7 @@ impl Speakers {
         self.accounts.get(&person).map(AsRef::as_ref)
     }
 
-    /// All accounts that have a speaker or a bookmark.
+    /// All accounts that have a speaker, a bookmark or the notice of a takeover.
     pub fn accounts(&self) -> impl Iterator<Item = (PersonId, &AccountSpeakers)> {
         self.accounts.iter().map(|(person, account)| (*person, account.as_ref()))
     }
@@ -47,16 +55,45 @@ impl Speakers {
         }
         self.revision = self.revision.saturating_add(1);
         (account.person, account.revision) = (person.to_wire(), self.revision);
-        if account.speakers.is_empty() && account.bookmark.is_none() {
+        let earlier = self.of(person).into_iter().flat_map(|earlier| &earlier.speakers);
+        let shared = earlier.chain(&account.speakers).filter_map(|it| self.house.get(&it.house));
+        let viewers: Vec<_> = shared.flat_map(StoredHouseSpeaker::users).collect();
+        if account.speakers.is_empty() && account.bookmark.is_none() && account.takeover.is_none() {
             self.accounts.remove(&person);
         } else {
             self.accounts.insert(person, Arc::new(account));
+        }
+        self.wake(viewers);
+    }
+
+    pub(crate) fn put_house(&mut self, record: StoredHouseSpeaker) {
+        if self.house.get(&record.id) != Some(&record) {
+            self.remove_house(&record.id);
+            self.wake(record.users().collect());
+            self.house.insert(record);
+        }
+    }
+
+    pub(crate) fn remove_house(&mut self, id: &str) {
+        self.revision = self.revision.saturating_add(1);
+        let viewers = self.house.get(id).into_iter().flat_map(StoredHouseSpeaker::users).collect();
+        self.wake(viewers);
+        self.house.remove(id);
+    }
+
+    /// Makes the lists of these people newer, so that their watches return.
+    fn wake(&mut self, people: Vec<PersonId>) {
+        for person in people {
+            if let Some(account) = self.accounts.get_mut(&person) {
+                Arc::make_mut(account).revision = self.revision;
+            }
         }
     }
 
     pub(crate) fn to_wire(&self) -> SpeakersSnapshot {
         let accounts = self.accounts().map(|(_, account)| account.clone()).collect();
-        SpeakersSnapshot { revision: self.revision, cap: self.cap, accounts }
+        let house = self.house.iter().cloned().collect();
+        SpeakersSnapshot { revision: self.revision, cap: self.cap, accounts, house }
     }
 
     pub(crate) fn from_wire(wire: &SpeakersSnapshot) -> Result<Self, Malformed> {
@@ -64,7 +101,9 @@ impl Speakers {
         for account in &wire.accounts {
             accounts.insert(PersonId::from_wire(&account.person)?, Arc::new(account.clone()));
         }
-        Ok(Self { revision: wire.revision, cap: wire.cap, accounts })
+        let mut house = House::default();
+        wire.house.iter().for_each(|record| house.insert(record.clone()));
+        Ok(Self { revision: wire.revision, cap: wire.cap, accounts, house })
     }
 }
 
@@ -77,6 +116,14 @@ impl AccountSpeakers {
     /// Those that sound.
     pub fn sounding(&self) -> impl Iterator<Item = &Speaker> {
         self.speakers.iter().filter(|speaker| speaker.sounds)
+    }
+
+    /// Adds a speaker, or replaces the one with its id.
+    pub(crate) fn put(&mut self, speaker: Speaker) {
+        match self.speakers.iter().position(|listed| listed.id == speaker.id) {
+            Some(index) => self.speakers[index] = speaker,
+            None => self.speakers.push(speaker),
+        }
     }
 
     pub(crate) fn sounds_in(&self, room: &str) -> bool {
@@ -116,6 +163,17 @@ impl Speaker {
         if self.sounds {
             (self.sounds, self.at_ms) = (false, at_ms);
         }
+    }
+
+    /// Whether it sounds, or is asked to.
+    pub(crate) fn is_wanted(&self) -> bool {
+        self.sounds || !self.asked_room.is_empty()
+    }
+
+    pub(crate) fn leave_room(&mut self, at_ms: i64) {
+        self.stop(at_ms);
+        self.clear_request();
+        self.room.clear();
     }
 
     pub(crate) fn clear_request(&mut self) {

@@ -201,7 +201,8 @@ impl Speaker {
         } else {
             let speaker = id.to_owned();
             let room = self.handoff.own.room.clone();
-            let send = wire::SendSoundRequest { speaker, room, also, request: request_id() };
+            let request = request_id();
+            let send = wire::SendSoundRequest { speaker, room, also, request, take_over: false };
             self.waiting.push_back(Request::Send(send));
         }
     }

@@ -7,22 +7,32 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::task::opaque::Opaque;
 use jam_proto::author::Author;
 use jam_proto::command::{Command, RoomCommand};
-use jam_proto::ids::{PersonId, RoomCode, TrackId};
+use jam_proto::ids::{DeviceId, PersonId, RoomCode, TrackId};
 use jam_proto::people::rights::{Circumstances, Claims, Need, Principal};
 use jam_proto::people::{Actor, Denial, Kind, Person};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::people_change;
+use jam_proto::wire::v1::HeardSpan;
 
 use super::directory::Directory;
 
 /// Who asks. The default is a node, who may enter every room and hear every track.
 #[derive(Clone, Default)]
-pub struct Requester(Option<(Opaque<Directory>, Principal)>);
+pub struct Requester {
+    client: Option<(Opaque<Directory>, Principal)>,
+    /// The run of the borrowed speaker that the request says it comes from.
+    speaker: Option<Arc<str>>,
+}
 
 impl Requester {
     pub fn new(directory: Arc<Directory>, principal: Principal) -> Self {
-        Self(Some((directory.into(), principal)))
+        Self { client: Some((directory.into(), principal)), speaker: None }
+    }
+
+    /// It then enters the room that this speaker is borrowed for and hears its songs, and no others.
+    pub fn with_speaker(self, run: &str) -> Self {
+        Self { speaker: Some(run.into()), ..self }
     }
 
     /// As the admission has found.
@@ -31,7 +41,7 @@ impl Requester {
     }
 
     pub fn actor(&self) -> Actor {
-        match self.0 {
+        match self.client {
             Some((_, Principal::Person(claims))) => Actor::Device(claims.device),
             Some((_, Principal::Admin)) => Actor::Admin,
             Some((_, Principal::Unverified)) | None => Actor::Anonymous,
@@ -41,6 +51,41 @@ impl Requester {
     /// Who has logged in.
     pub fn person(&self) -> Option<PersonId> {
         self.login().map(|(_, claims)| claims.person)
+    }
+
+    pub fn device(&self) -> Option<DeviceId> {
+        self.login().map(|(_, claims)| claims.device)
+    }
+
+    /// Who listens through this device: the borrower of a speaker, or else the [author](Self::author).
+    pub fn listener(&self) -> Result<Option<Author>, ApiError> {
+        let borrower =
+            self.login().zip(self.borrowed()).and_then(|((directory, _), (device, run))| {
+                directory.group.read(|state| Some(state.borrowed_room(device, run)?.1.clone()))
+            });
+        borrower.map_or_else(|| self.author(), |borrower| Ok(Some(borrower)))
+    }
+
+    /// Whose plays a borrowed speaker reports. Cuts them to the time of the loan. `None` for every other request.
+    pub fn credit_borrower(
+        &self,
+        room: &RoomCode,
+        spans: &mut [HeardSpan],
+    ) -> Result<Option<Author>, ApiError> {
+        let Some(((directory, _), (device, run))) = self.login().zip(self.borrowed()) else {
+            return Ok(None);
+        };
+        let at_ms = spans.first().map_or(i64::MAX, |span| span.until_ms);
+        let loan = directory.group.read(|state| {
+            let (borrower, time) = state.borrowed_time(device, run, room, at_ms)?;
+            Some((borrower.clone(), time))
+        });
+        let (borrower, time) = loan.ok_or(Denial::NotInvited)?;
+        for span in spans {
+            span.from_ms = span.from_ms.max(time.start);
+            span.until_ms = span.until_ms.min(time.end);
+        }
+        Ok(Some(borrower))
     }
 
     /// What somebody who has logged in is called now.
@@ -64,7 +109,7 @@ impl Requester {
     pub fn operates(&self, state: &Shard) -> bool {
         // The admission has checked the age of the token.
         let node = Circumstances { now_unix: 0, has_quorum: true };
-        self.0.as_ref().is_none_or(|(_, principal)| {
+        self.client.as_ref().is_none_or(|(_, principal)| {
             state.people().allows(principal, Need::Operate, node).is_ok()
         })
     }
@@ -81,12 +126,12 @@ impl Requester {
 
     /// By what this node has applied.
     pub fn may_enter(&self, room: &RoomCode) -> bool {
-        self.judge(&|state, _| state.may_enter(self.person(), room)).is_ok()
+        self.judge(&|state, _| self.check_entry(state, room)).is_ok()
     }
 
     /// By what this node has applied.
     pub fn may_hear(&self, track: TrackId) -> bool {
-        self.judge(&|state, person| hears(state, person, track)).is_ok()
+        self.judge(&|state, person| self.check_track(state, person, track)).is_ok()
     }
 
     /// Whether the log names them as an uploader of a track.
@@ -96,16 +141,16 @@ impl Requester {
 
     /// A stream asks this again before each message.
     pub async fn expect_enter(&self, room: &RoomCode) -> Result<(), ApiError> {
-        self.require(&|state, _| state.may_enter(self.person(), room)).await
+        self.require(&|state, _| self.check_entry(state, room)).await
     }
 
     pub async fn expect_hear(&self, track: TrackId) -> Result<(), ApiError> {
-        self.require(&|state, person| hears(state, person, track)).await
+        self.require(&|state, person| self.check_track(state, person, track)).await
     }
 
     /// The signed URL of a track that they may hear. A request that came with a signature gets none, so a cache can't renew its own.
     pub fn cdn_url(&self, track: TrackId) -> Option<String> {
-        let (directory, _) = self.0.as_ref()?;
+        let (directory, _) = self.client.as_ref()?;
         directory.signed_url(track).map(|(url, _)| url)
     }
 
@@ -140,9 +185,31 @@ impl Requester {
         directory.change(self.actor(), people_change::Kind::Uploaded(track.to_wire())).await
     }
 
+    fn borrowed(&self) -> Option<(DeviceId, &str)> {
+        self.speaker.as_deref().and_then(|run| Some((self.device()?, run)))
+    }
+
+    fn check_entry(&self, state: &Shard, room: &RoomCode) -> Result<(), Denial> {
+        let Some((device, run)) = self.borrowed() else {
+            return state.may_enter(self.person(), room);
+        };
+        let lent = state.borrowed_room(device, run).filter(|(code, _)| code == room);
+        lent.map(drop).ok_or(Denial::NotInvited)
+    }
+
+    fn check_track(
+        &self,
+        state: &Shard,
+        person: Option<&Person>,
+        track: TrackId,
+    ) -> Result<(), Denial> {
+        let Some((device, run)) = self.borrowed() else { return hears(state, person, track) };
+        state.may_borrowed_hear(device, run, track).then_some(()).ok_or(Denial::TrackGone)
+    }
+
     /// A no counts only from a node that has caught up: the right may be a moment old.
     async fn require(&self, rule: Rule<'_>) -> Result<(), ApiError> {
-        match (self.judge(rule), &self.0) {
+        match (self.judge(rule), &self.client) {
             // These two are for good.
             (Err(denial @ (Denial::LoggedOut | Denial::RoomClosed)), _) => Err(denial.into()),
             (Err(_), Some((directory, _))) => {
@@ -155,7 +222,7 @@ impl Requester {
     }
 
     fn judge(&self, rule: Rule<'_>) -> Result<(), Denial> {
-        let Some((directory, _)) = &self.0 else { return Ok(()) };
+        let Some((directory, _)) = &self.client else { return Ok(()) };
         directory.group.read(|state| {
             rule(state, self.login().map(|(_, claims)| state.people().holder(claims)).transpose()?)
         })
@@ -167,7 +234,7 @@ impl Requester {
     }
 
     fn login(&self) -> Option<(&Directory, &Claims)> {
-        match &self.0 {
+        match &self.client {
             Some((directory, Principal::Person(claims))) => Some((&**directory, claims)),
             _ => None,
         }

@@ -7,7 +7,7 @@ use crate::author::Author;
 use crate::command::{Rejection, Reply};
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::ids::{DeviceId, EntryId, Revision, check_user_name};
+use crate::ids::{DeviceId, EntryId, PersonId, Revision, check_user_name};
 use crate::people::Kind;
 use crate::wire::log::v1 as log;
 
@@ -139,6 +139,10 @@ impl Shard {
     fn sender(&self, caller: &log::Caller) -> Result<Sender, Rejection> {
         if let Some(device) = DeviceId::optional(&caller.device).map_err(Malformed::from)? {
             let person = self.people.of_device(device).ok_or(Denial::LoggedOut)?;
+            let person = match PersonId::optional(&caller.borrower).map_err(Malformed::from)? {
+                Some(borrower) => self.people.get(borrower).ok_or(Denial::PersonUnknown)?,
+                None => person,
+            };
             let operates = person.kind == Kind::Operator;
             return Ok(Sender { author: person.author.clone(), kind: Some(person.kind), operates });
         }

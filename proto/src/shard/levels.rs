@@ -6,6 +6,7 @@
 use super::dispatch;
 use crate::command_info::CommandInfo;
 use crate::level::FeatureLevel;
+use crate::speakers::house::House;
 use crate::wire::log::v1 as log;
 use log::log_entry::Op;
 
@@ -126,10 +127,11 @@ fn needed_for_social(change: &log::SocialChange) -> FeatureLevel {
 
 fn needed_for_speakers(change: &log::SpeakersChange) -> FeatureLevel {
     use log::speakers_change::Kind;
-    if change.is_bridged {
-        return FeatureLevel::CONTROLS;
-    }
-    match change.kind {
+    let by_kind = match &change.kind {
+        Some(Kind::Share(_)) => FeatureLevel::HOUSE,
+        Some(Kind::Attach(attach)) if attach.is_house => FeatureLevel::HOUSE,
+        Some(Kind::Send(send)) if House::is_id(&send.speaker) => FeatureLevel::HOUSE,
+        Some(Kind::Adjust(adjust)) if House::is_id(&adjust.speaker) => FeatureLevel::HOUSE,
         None
         | Some(
             Kind::OpenRoom(_)
@@ -142,11 +144,15 @@ fn needed_for_speakers(change: &log::SpeakersChange) -> FeatureLevel {
             | Kind::Drop(_)
             | Kind::Rewind(_),
         ) => FeatureLevel::LIBRARY,
-    }
+    };
+    if change.is_bridged { by_kind.max(FeatureLevel::CONTROLS) } else { by_kind }
 }
 
 fn needed_for_plays(change: &log::PlaysChange) -> FeatureLevel {
     use log::plays_change::Kind;
+    if change.caller.as_ref().is_some_and(|caller| !caller.borrower.is_empty()) {
+        return FeatureLevel::HOUSE;
+    }
     match change.kind {
         None
         | Some(

@@ -175,7 +175,18 @@ impl Shard {
             settings: &self.settings,
             expires_unix,
         };
+        // The repeat of a registration must not undo a withdrawal.
+        let is_new = |device| self.people.of_device(device).is_none_or(|it| it.kind == Kind::Guest);
+        let invited = match &request.change {
+            Change::Register { invite: Some(invite), device, .. } if is_new(device.id) => {
+                Some((*invite, device.id))
+            }
+            _ => None,
+        };
         let (changed, effects) = self.people.apply(request, context);
+        if let Some((invite, device)) = invited.filter(|_| changed.is_ok()) {
+            self.share_with_invited(invite, device);
+        }
         effects.reset.into_iter().for_each(|person| self.end_invitations_of(person));
         let times = times.without_lead();
         let mut events: Vec<_> =
@@ -247,6 +258,9 @@ impl Shard {
         self.rename_or_forget_in_features(&was, &now);
         if now.is_forgotten() {
             self.forget_in_library(&was);
+            if let Some(person) = was.id() {
+                by_room.extend(self.forget_in_house(person, times));
+            }
             self.forget_listening(&was);
             self.forget_in_playlists(&was);
         }

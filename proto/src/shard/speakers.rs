@@ -1,5 +1,6 @@
 //! Applies changes of speakers. Each works on a copy of the account's list, which is stored only if the change succeeds.
 
+mod house;
 mod personal;
 
 use super::answers::Sender;
@@ -11,6 +12,7 @@ use crate::error_code::ErrorCode;
 use crate::ids::{DeviceId, PersonId, RoomCode, check_text};
 use crate::limits::USER_NAME_BYTES_MAX;
 use crate::people;
+use crate::speakers::house::House;
 use crate::speakers::{SPEAKERS_MAX, Speakers};
 use crate::wire::log::v1::speakers_change::Kind;
 use crate::wire::log::v1::{self as log, AccountSpeakers};
@@ -18,6 +20,20 @@ use crate::wire::v1 as wire;
 
 /// How far ahead of its stamp a hand-off may be.
 const AHEAD_MS_MAX: i64 = 10_000;
+
+/// One change of speakers while it is applied.
+struct Edit<'a> {
+    times: Times,
+    /// A bridge plays the personal room that may lose its last speaker.
+    is_bridged: bool,
+    applied: &'a mut Applied,
+}
+
+impl Edit<'_> {
+    fn now_ms(&self) -> i64 {
+        self.times.stamp.as_millis()
+    }
+}
 
 impl Shard {
     /// The running players of all accounts.
@@ -27,6 +43,11 @@ impl Shard {
 
     /// An account's speakers, as its clients see them.
     pub fn speaker_list(&self, person: PersonId) -> wire::SpeakerList {
+        self.speaker_list_with(person, "")
+    }
+
+    /// A bridge that plays its own room takes no part in hand-offs, and is listed only for itself, as `run`.
+    fn speaker_list_with(&self, person: PersonId, run: &str) -> wire::SpeakerList {
         let account = self.speakers.of(person);
         let plays = |room: &str| {
             let room = RoomCode::parse(room).ok().and_then(|code| self.room(&code));
@@ -34,11 +55,18 @@ impl Shard {
         };
         let sounding = account.into_iter().flat_map(AccountSpeakers::sounding);
         let latest = sounding.max_by_key(|speaker| (plays(&speaker.room), speaker.at_ms));
+        let all = account.into_iter().flat_map(|account| &account.speakers);
+        let shown = all.filter(|it| !it.is_bridge || it.is_wanted() || it.id == run).map(|it| {
+            let device = if it.is_borrowed { String::new() } else { it.device.clone() };
+            wire::Speaker { device, ..it.clone() }
+        });
         wire::SpeakerList {
             revision: account.map_or(self.speakers.revision, |account| account.revision),
-            speakers: account.map(|account| account.speakers.clone()).unwrap_or_default(),
+            speakers: shown.collect(),
             cap: self.speakers.cap,
             room: latest.map(|speaker| speaker.room.clone()).unwrap_or_default(),
+            house: self.house_speakers(person),
+            takeover: self.last_takeover(person),
         }
     }
 
@@ -50,53 +78,119 @@ impl Shard {
         let times = times.without_lead();
         self.answer_once(change.caller.as_ref(), times, |shard, sender, applied| {
             let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
-            let person = match kind {
-                Kind::SetCap(cap) => return shard.set_cap(*cap, sender, times),
-                Kind::OpenRoom(code) => return shard.open_personal(code, sender, times, applied),
-                Kind::Drop(log::DropSpeaker { person, .. }) | Kind::Rewind(person) => {
-                    PersonId::from_wire(person).map_err(Malformed::from)?
-                }
-                _ => sender.account()?,
-            };
-            let mut account = shard.speakers.of(person).cloned().unwrap_or_default();
-            let now_ms = times.stamp.as_millis();
+            let edit = &mut Edit { times, is_bridged: change.is_bridged, applied };
             match kind {
-                Kind::Attach(attach) => {
-                    let device = change.caller.as_ref().map_or(&[][..], |caller| &caller.device);
-                    let speaker = shard.new_speaker(person, device, attach, now_ms)?;
-                    shard.attach(&mut account, speaker, attach.revision)?;
+                Kind::SetCap(cap) => shard.set_cap(*cap, sender, edit)?,
+                Kind::OpenRoom(code) => {
+                    return shard.open_personal(code, sender, times, edit.applied);
                 }
-                Kind::Detach(id) => account.speakers.retain(|speaker| speaker.id != *id),
-                Kind::Send(send) => shard.send(person, &mut account, send)?,
-                Kind::Take(take) => shard.take(&mut account, take, now_ms)?,
-                Kind::Adjust(change) => adjust(&mut account, change, now_ms)?,
-                Kind::Drop(drop) => remove_dead(&mut account, &drop.speaker),
-                Kind::Rewind(_) | Kind::SetCap(_) | Kind::OpenRoom(_) => {}
+                Kind::Share(share) => shard.share_speaker(sender.account()?, share, edit)?,
+                Kind::Drop(log::DropSpeaker { person, .. }) | Kind::Rewind(person) => {
+                    let person = PersonId::from_wire(person).map_err(Malformed::from)?;
+                    shard.change_speakers_of(person, &[], kind, edit)?;
+                }
+                _ => {
+                    let device = change.caller.as_ref().map_or(&[][..], |caller| &caller.device);
+                    shard.change_speaker(sender.account()?, device, kind, edit)?;
+                }
             }
-            if change.is_bridged {
-                // Once the bridge falls silent too, the idle pause stops the music.
-                account.bookmark = None;
-            } else {
-                shard.follow_in_personal_room(person, &mut account, kind, times, applied);
-            }
-            shard.speakers.put(person, account);
             Ok(Answer::default())
         })
     }
 
-    fn set_cap(&mut self, cap: u32, sender: &Sender, times: Times) -> Result<Answer, Rejection> {
+    /// Finds the speaker that a person names, which may be in somebody else's list.
+    fn change_speaker(
+        &mut self,
+        person: PersonId,
+        device: &[u8],
+        kind: &Kind,
+        edit: &mut Edit<'_>,
+    ) -> Result<(), Rejection> {
+        match kind {
+            Kind::Attach(attach) if attach.is_house => {
+                self.attach_in_house(person, device, attach, edit)
+            }
+            Kind::Send(send) => match self.house_id(person, &send.speaker) {
+                Some(id) => self.send_in_house(person, &id, send, edit),
+                None => self.change_speakers_of(person, device, kind, edit),
+            },
+            Kind::Adjust(adjust) if House::is_id(&adjust.speaker) => {
+                self.adjust_in_house(person, adjust, edit)
+            }
+            Kind::Detach(run)
+            | Kind::Take(wire::TakeSoundRequest { speaker: run, .. })
+            | Kind::Adjust(wire::AdjustSpeakerRequest { speaker: run, .. })
+                if !House::is_id(run) =>
+            {
+                let holder = self.speaker_holder(person, device, run);
+                self.change_speakers_of(holder, device, kind, edit)
+            }
+            _ => self.change_speakers_of(person, device, kind, edit),
+        }
+    }
+
+    fn change_speakers_of(
+        &mut self,
+        person: PersonId,
+        device: &[u8],
+        kind: &Kind,
+        edit: &mut Edit<'_>,
+    ) -> Result<(), Rejection> {
+        let mut account = self.speakers_of(person);
+        let now_ms = edit.now_ms();
+        match kind {
+            Kind::Attach(attach) => {
+                let mut speaker = self.new_speaker(person, device, attach, now_ms)?;
+                speaker.room = self.entered_room(Some(person), &attach.room)?.to_string();
+                self.attach(&mut account, speaker, attach.revision)?;
+            }
+            Kind::Detach(id) => account.speakers.retain(|speaker| speaker.id != *id),
+            Kind::Send(send) => self.send(person, &mut account, send)?,
+            Kind::Take(take) => self.take(&mut account, take, now_ms)?,
+            Kind::Adjust(change) => adjust(&mut account, change, now_ms)?,
+            Kind::Drop(drop) => remove_dead(&mut account, &drop.speaker),
+            Kind::Rewind(_) | Kind::SetCap(_) | Kind::OpenRoom(_) | Kind::Share(_) => {}
+        }
+        self.store_speakers(person, account, kind, edit);
+        self.release_unused(person, edit);
+        Ok(())
+    }
+
+    fn speakers_of(&self, person: PersonId) -> AccountSpeakers {
+        self.speakers.of(person).cloned().unwrap_or_default()
+    }
+
+    fn store_speakers(
+        &mut self,
+        person: PersonId,
+        mut account: AccountSpeakers,
+        cause: &Kind,
+        edit: &mut Edit<'_>,
+    ) {
+        if edit.is_bridged {
+            // Once the bridge falls silent too, the idle pause stops the music.
+            account.bookmark = None;
+        } else {
+            self.follow_in_personal_room(person, &mut account, cause, edit.times, edit.applied);
+        }
+        self.speakers.put(person, account);
+    }
+
+    fn set_cap(&mut self, cap: u32, sender: &Sender, edit: &mut Edit<'_>) -> Result<(), Rejection> {
         if !sender.operates {
             return Err(Denial::NeedsOperator.into());
         }
         self.speakers.cap = cap;
-        for (person, account) in self.speakers.clone().accounts() {
-            let mut account = account.clone();
-            account.enforce(cap, "", times.stamp.as_millis());
+        for (person, _) in self.speakers.clone().accounts() {
+            let mut account = self.speakers_of(person);
+            account.enforce(cap, "", edit.now_ms());
             self.speakers.put(person, account);
+            self.release_unused(person, edit);
         }
-        Ok(Answer::default())
+        Ok(())
     }
 
+    /// It is in no room yet.
     fn new_speaker(
         &self,
         person: PersonId,
@@ -120,7 +214,6 @@ impl Shard {
             id: attach.speaker.clone(),
             name: name.clone(),
             device: hex::encode(device),
-            room: self.entered_room(Some(person), &attach.room)?.to_string(),
             sounds: attach.sounds,
             at_ms: now_ms,
             volume: checked_volume(attach.volume)?,

@@ -197,8 +197,13 @@ async fn send(
     target.used(None);
     let (cluster, room, name) =
         (&mut target.cluster, target.room.to_string(), text::clean(&to.name));
-    let asked =
-        wire::SendSoundRequest { speaker: to.id.clone(), room, also, request: request_id() };
+    let asked = wire::SendSoundRequest {
+        speaker: to.id.clone(),
+        room,
+        also,
+        request: request_id(),
+        take_over: false,
+    };
     let mut list = cluster
         .edit("the hand-off", &mut false, async |node, _| node.speakers().send(asked.clone()).await)
         .await?;

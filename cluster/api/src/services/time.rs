@@ -213,7 +213,7 @@ impl Exchange {
     /// Puts the true name into a report. Returns its room, if the report counts.
     pub fn check(&mut self, report: &mut ListenerReport) -> Result<Option<RoomCode>, ApiError> {
         let room = RoomCode::parse(&report.room)?;
-        if let Some(author) = self.who.author()? {
+        if let Some(author) = self.who.listener()? {
             (report.user, self.measured.person) = (author.to_string(), author.id());
         }
         check_user_name(&report.user)?;

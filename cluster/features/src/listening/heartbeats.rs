@@ -11,6 +11,7 @@ use jam_engine::net::peers::classify;
 use jam_engine::task::poll;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::ids::PersonId;
+use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::speakers_change::Kind;
 use jam_proto::wire::log::v1::{Caller, DropSpeaker, SpeakersChange};
@@ -25,6 +26,8 @@ use super::bridges::BridgesService;
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Rounds of the leader without a heartbeat after which a speaker is dead. A leader that stalls counts none, and blames nobody.
 const SILENT_ROUNDS_MAX: u32 = 5;
+/// A borrowed speaker loses its room with its place in the list, so it gets the time to reconnect.
+const BORROWED_SILENT_ROUNDS_MAX: u32 = 30;
 /// A heartbeat is up to so old when the leader counts it.
 const RELAY_MS: i64 = 2_000;
 /// How long a personal room plays on for a speaker that may only have lost its connection.
@@ -122,17 +125,22 @@ impl Job for DropDeadSpeakers {
     }
 
     async fn run(&mut self, leader: &Leader) {
-        let (speakers, term) = leader.group.read(|it| (it.speakers().clone(), it.epoch().term));
+        let state = leader.group.read(Shard::clone);
+        let term = state.epoch().term;
         let (mut before, now_ms) =
             (std::mem::take(&mut self.silent), leader.clock.now().as_millis());
         if self.term.replace(term) != Some(term) {
             before.clear();
         }
         let mut due = Vec::new();
-        for (person, account) in speakers.accounts() {
-            for key in account.speakers.iter().map(|speaker| (person, speaker.id.clone())) {
+        for (person, account) in state.speakers().accounts() {
+            for speaker in &account.speakers {
+                let key = (person, speaker.id.clone());
+                let is_lent = speaker.is_borrowed && state.is_lent(&speaker.house);
+                let rounds_max =
+                    if is_lent { BORROWED_SILENT_ROUNDS_MAX } else { SILENT_ROUNDS_MAX };
                 let (rounds, seen_ms) = before.remove(&key).unwrap_or((0, now_ms - RELAY_MS));
-                if rounds < SILENT_ROUNDS_MAX {
+                if rounds < rounds_max {
                     self.silent.insert(key, (rounds + 1, seen_ms));
                 } else {
                     let dead = DropSpeaker { person: person.to_wire(), speaker: key.1, seen_ms };
@@ -143,6 +151,7 @@ impl Job for DropDeadSpeakers {
                 due.push((person, Kind::Rewind(person.to_wire())));
             }
         }
+        drop(state);
         let bridges = &*self.bridges;
         let propose = move |(person, kind): (PersonId, Kind)| async move {
             let is_bridged = bridges.plays_personal_room(person).await;

@@ -14,12 +14,16 @@ use jam_proto::library::Selection;
 use jam_proto::people::rights::{Need, Principal};
 use jam_proto::people::secrets::ADMIN_TOKEN_PREFIX;
 use jam_proto::people::{Denial, Kind};
+use jam_proto::speakers::Speakers;
 
 use super::token::{bearer, presented};
 use crate::calls::Call;
 use crate::config::origins::share_with_all;
 use crate::server::{ShareOwner, Tasks};
 use crate::services::http::parse_track;
+
+/// The only change that a borrowed speaker makes in its borrower's name.
+const RECORD_PLAYS: &str = "/jam.v1.Plays/Record";
 
 /// What a request comes in by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,7 +128,11 @@ impl Pass {
             _ => return Ok(next(request).await),
         };
         people.allows(&principal, need)?;
-        let who = Requester::new(people.clone(), principal);
+        let mut who = Requester::new(people.clone(), principal);
+        let speaker = request.headers().get(Speakers::HEADER).and_then(|run| run.to_str().ok());
+        if let Some(run) = speaker.filter(|_| need == Need::Read || call.name() == RECORD_PLAYS) {
+            who = who.with_speaker(run);
+        }
         if need == Need::Operate {
             return Box::pin(operate(people, principal, who, call, request, next)).await;
         }

@@ -35,7 +35,7 @@ impl ExportService {
         let state = self.changes.read().await;
         let whose = User::new(who.person(), &caller.name);
         let account = if who.is_guest()? { None } else { who.person() };
-        let speakers = account.map(|person| state.speaker_list(person).speakers);
+        let speakers = account.map(|person| state.speaker_list(person));
         let name = user();
         let identity = account.and_then(|person| state.people().identity_of(person));
         let identity = identity.map(|it| json!({"issuer": it.issuer, "subject": it.subject}));
@@ -52,7 +52,10 @@ impl ExportService {
                 ("social", social::export(state, &who, &name)),
             ]);
             fields.extend(identity.map(|identity| ("identity", identity)));
-            fields.extend(speakers.map(|all| ("speakers", all.iter().map(speaker).collect())));
+            fields.extend(speakers.map(|list| {
+                let house = list.house.iter().map(house_speaker);
+                ("speakers", list.speakers.iter().map(speaker).chain(house).collect())
+            }));
             format!("{{\n{}", fields.into_iter().map(field).collect::<String>())
         };
         Ok(self.changes.compute(encode).await?)
@@ -98,6 +101,13 @@ fn invite(it: &wire::Invite) -> Value {
         Err(_) => ("unknown", None),
     };
     json!({"invite": hex::encode(&it.id), "as": purpose, "room": room, "uses": it.uses_left, "expires_unix": it.expires_unix})
+}
+
+fn house_speaker(it: &wire::HouseSpeaker) -> Value {
+    json!({
+        "type": "house_speaker", "id": it.id, "title": it.name, "name": it.name, "owner": it.owner,
+        "shared_with": it.shared_with,
+    })
 }
 
 fn speaker(it: &wire::Speaker) -> Value {

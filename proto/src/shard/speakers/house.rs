@@ -1,0 +1,223 @@
+//! House speakers: those that outlive their rooms, and that their owners may lend to other accounts.
+//!
+//! A borrowed speaker moves into the borrower's list. Hand-offs, the volume, the cap and the personal room therefore treat it as
+//! one of the borrower's own. It returns as soon as it neither sounds nor is asked to.
+
+mod access;
+mod attach;
+mod sharing;
+mod view;
+
+use super::{Edit, checked_volume};
+use crate::command::Rejection;
+use crate::denial::Denial;
+use crate::error_code::ErrorCode;
+use crate::ids::{PersonId, RoomCode};
+use crate::shard::{Applied, Shard, Times};
+use crate::speakers::SPEAKERS_MAX;
+use crate::wire::log::v1::speakers_change::Kind;
+use crate::wire::log::v1::{AccountSpeakers, Loan, StoredHouseSpeaker, StoredTakeover};
+use crate::wire::v1::{AdjustSpeakerRequest, SendSoundRequest, Speaker};
+
+impl Shard {
+    /// Adds a house speaker to a room for a person who is not there to be asked. Only its owner takes it from somebody else.
+    ///
+    /// # Errors
+    /// If the person may not use it or enter the room, if it is not running, or if it is in use. Nothing has changed then.
+    pub(in crate::shard) fn send_house_speaker(
+        &mut self,
+        person: PersonId,
+        speaker: &str,
+        room: &RoomCode,
+        volume: Option<u32>,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<(), Rejection> {
+        let send = SendSoundRequest {
+            speaker: speaker.to_owned(),
+            room: room.to_string(),
+            also: true,
+            take_over: self.usable_speaker(person, speaker)?.owner_id() == person,
+            request: String::new(),
+        };
+        let level = AdjustSpeakerRequest {
+            speaker: speaker.to_owned(),
+            volume: volume.map(checked_volume).transpose()?,
+            muted: Some(false),
+            ..Default::default()
+        };
+        let edit = &mut Edit { times: times.without_lead(), is_bridged: false, applied };
+        self.send_in_house(person, speaker, &send, edit)?;
+        self.adjust_in_house(person, &level, edit)
+    }
+
+    pub(super) fn send_in_house(
+        &mut self,
+        person: PersonId,
+        id: &str,
+        send: &SendSoundRequest,
+        edit: &mut Edit<'_>,
+    ) -> Result<(), Rejection> {
+        let mut record = self.usable_speaker(person, id)?.clone();
+        let mut row = self.running_row(&record)?.clone();
+        let code = self.entered_room(Some(person), &send.room)?;
+        let holder = record.holder();
+        let displaced = self.room_played_by(&record).filter(|_| holder != person);
+        if displaced.is_some_and(|room| *room.code() == code) {
+            return Ok(());
+        }
+        if !send.take_over && self.is_busy_for(person, &record) {
+            return Err(self.refusal_while_busy(&record));
+        }
+        let is_takeover = displaced.is_some();
+        if holder != person || row.room != code.as_str() {
+            pass_on(&mut record, &mut row, person, &code, edit.now_ms());
+        }
+        let is_bridge_at_home = !row.is_borrowed && record.bridged_room == code.as_str();
+        let mut account = self.speakers_with(person, row)?;
+        let run = SendSoundRequest { speaker: record.run.clone(), ..send.clone() };
+        self.send(person, &mut account, &run)?;
+        if is_bridge_at_home {
+            account.expect_mut(&record.run)?.leave_room(edit.now_ms());
+        }
+        account.takeover = None;
+        if holder != person {
+            self.unlist_speaker(holder, &record.run, edit);
+        }
+        if is_takeover {
+            self.note_takeover(holder, &record.name, person, edit);
+        }
+        self.speakers.put_house(record);
+        self.store_moved(person, account, edit);
+        self.release_unused(person, edit);
+        Ok(())
+    }
+
+    /// Everybody who may use a speaker sets its volume. Only its user and its owner stop it.
+    pub(super) fn adjust_in_house(
+        &mut self,
+        person: PersonId,
+        change: &AdjustSpeakerRequest,
+        edit: &mut Edit<'_>,
+    ) -> Result<(), Rejection> {
+        let record = self.usable_speaker(person, &change.speaker)?.clone();
+        let speaker = self.running_row(&record)?.id.clone();
+        let holder = record.holder();
+        let takes_back = change.stop && person != holder;
+        if takes_back && person != record.owner_id() {
+            let message = "only this speaker's owner and the person who uses it may stop it";
+            return Err(Rejection::other(ErrorCode::NotAllowed, message));
+        }
+        let adjust = Kind::Adjust(AdjustSpeakerRequest { speaker, ..change.clone() });
+        self.change_speakers_of(holder, &[], &adjust, edit)?;
+        if takes_back {
+            self.note_takeover(holder, &record.name, person, edit);
+        }
+        Ok(())
+    }
+
+    /// Returns the borrowed speakers that a person has stopped, and lets their own stopped bridges play their own rooms again.
+    pub(super) fn release_unused(&mut self, person: PersonId, edit: &mut Edit<'_>) {
+        let is_due = |record: &&StoredHouseSpeaker| match self.house_row(record) {
+            _ if record.holder() != person => false,
+            Some(row) if row.is_wanted() => false,
+            Some(row) if row.is_bridge => !row.room.is_empty(),
+            _ => record.loan.is_some(),
+        };
+        let due: Vec<_> = self.speakers.house.usable_by(person).filter(is_due).cloned().collect();
+        for record in due {
+            self.give_back(record, edit);
+        }
+    }
+
+    /// Ends a loan, and puts the speaker back into its owner's list if it still runs.
+    fn give_back(&mut self, mut record: StoredHouseSpeaker, edit: &mut Edit<'_>) {
+        let row = self.house_row(&record).cloned();
+        let holder = record.holder();
+        record.end_loan(edit.now_ms());
+        if let Some(mut row) = row {
+            self.unlist_speaker(holder, &row.id, edit);
+            self.restore_speaker(&mut record, &mut row, edit.now_ms());
+            let mut account = self.speakers_of(record.owner_id());
+            account.put(row);
+            self.store_moved(record.owner_id(), account, edit);
+        }
+        self.speakers.put_house(record);
+    }
+
+    /// Gives a speaker the room and the volume that it had before it was lent. It does not sound again in a personal room,
+    /// whose owner may have gone on listening elsewhere.
+    fn restore_speaker(&self, record: &mut StoredHouseSpeaker, row: &mut Speaker, now_ms: i64) {
+        row.leave_room(now_ms);
+        row.is_borrowed = false;
+        let Some(before) = record.before_loan.take() else { return };
+        row.volume = before.volume;
+        row.muted = before.muted;
+        let room = self.entered_room(Some(record.owner_id()), &before.room).ok();
+        let Some(room) = room.filter(|_| !row.is_bridge) else { return };
+        row.room = room.to_string();
+        if before.is_wanted() && !self.is_personal(&room) {
+            row.asked_room = room.to_string();
+            row.asked_also = true;
+        }
+    }
+
+    /// A copy of a person's list, with this speaker in it.
+    fn speakers_with(&self, person: PersonId, row: Speaker) -> Result<AccountSpeakers, Denial> {
+        let mut account = self.speakers_of(person);
+        if account.get(&row.id).is_none() && account.speakers.len() >= SPEAKERS_MAX {
+            return Err(Denial::Full("running players", SPEAKERS_MAX));
+        }
+        account.put(row);
+        Ok(account)
+    }
+
+    fn unlist_speaker(&mut self, person: PersonId, run: &str, edit: &mut Edit<'_>) {
+        let mut account = self.speakers_of(person);
+        account.speakers.retain(|speaker| speaker.id != run);
+        self.store_moved(person, account, edit);
+    }
+
+    /// To the personal room, a speaker that moves away is one that has quit.
+    fn store_moved(&mut self, person: PersonId, account: AccountSpeakers, edit: &mut Edit<'_>) {
+        self.store_speakers(person, account, &Kind::Detach(String::new()), edit);
+    }
+
+    fn note_takeover(&mut self, loser: PersonId, name: &str, by: PersonId, edit: &Edit<'_>) {
+        let mut account = self.speakers_of(loser);
+        let speaker = name.to_owned();
+        account.takeover = Some(StoredTakeover { speaker, by: by.to_wire(), at_ms: edit.now_ms() });
+        self.speakers.put(loser, account);
+    }
+
+    fn refusal_while_busy(&self, record: &StoredHouseSpeaker) -> Rejection {
+        let user = self.speaker_user_name(record.holder());
+        let message = format!("{user} is using {}; ask for it again to take it over", record.name);
+        Rejection::other(ErrorCode::NotAllowed, message)
+    }
+}
+
+/// Moves a speaker to another person or room, where it is silent until it is ready.
+fn pass_on(
+    record: &mut StoredHouseSpeaker,
+    row: &mut Speaker,
+    person: PersonId,
+    room: &RoomCode,
+    now_ms: i64,
+) {
+    let is_loan = person != record.owner_id();
+    if is_loan && record.loan.is_none() {
+        record.before_loan = Some(row.clone());
+    }
+    record.end_loan(now_ms);
+    if is_loan {
+        let room = room.to_string();
+        record.loan = Some(Loan { person: person.to_wire(), room, from_ms: now_ms, until_ms: 0 });
+    } else if let Some(before) = record.before_loan.take() {
+        row.volume = before.volume;
+        row.muted = before.muted;
+    }
+    row.leave_room(now_ms);
+    row.room = room.to_string();
+    row.is_borrowed = is_loan;
+}
