@@ -8,6 +8,7 @@ use jam_cli::time_span;
 use serde_json::json;
 
 use super::one::{Ending, Outcome, Run, inside, plan_path, read_plan, write_plan};
+use super::outages::Subject;
 use super::plan::{Change, EDGES_MAX, Plan, Profile};
 use crate::history::output::{Output, wrong_usage};
 use crate::promises::sometimes::{self, Counters};
@@ -57,8 +58,11 @@ pub struct Sim {
     /// Instead, stop the cluster for minutes to days, with and without a listener that plays on; 10 seeds cover all cases
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth"])]
     outages: bool,
-    /// Have a weekly time fall due around the outage or a failover; 12 seeds cover all causes
-    #[arg(long, requires = "outages")]
+    /// Instead, fail each node, a listener and the sender during live sound; 4 seeds cover all cases
+    #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages"])]
+    live: bool,
+    /// Instead, have a weekly time fall due around a failover or an outage; 12 seeds cover all causes
+    #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages", "live"])]
     schedules: bool,
     /// How many seeds run at the same time
     #[arg(long, value_name = "N", default_value_t = std::thread::available_parallelism().map_or(1, usize::from))]
@@ -114,13 +118,13 @@ fn simulated(text: &str) -> Result<Duration, String> {
 impl Sim {
     /// Runs it. The exit code after Jepsen's: 0 all held, 1 broken, 2 it can't be told.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
-        if self.outages {
-            return super::outages::run(
-                &self.seeds.0,
-                self.schedules,
-                self.planted.as_deref(),
-                output,
-            );
+        let subjects = [
+            (self.outages, Subject::Music),
+            (self.live, Subject::LiveSound),
+            (self.schedules, Subject::Schedule),
+        ];
+        if let Some((_, subject)) = subjects.into_iter().find(|(is_chosen, _)| *is_chosen) {
+            return super::outages::run(&self.seeds.0, subject, self.planted.as_deref(), output);
         }
         if self.departures || self.growth {
             return super::departures::run(&self.seeds.0, self.growth, output);

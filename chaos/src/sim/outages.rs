@@ -3,6 +3,7 @@
 //! The checker sees only what listeners hear: one that was there before, and one that joins afterwards.
 
 mod audience;
+mod live;
 mod schedules;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -90,25 +91,48 @@ impl Case {
     }
 }
 
-/// Runs each seed in a process of its own, and returns the exit code. With `has_schedule`, a weekly time is checked instead of
-/// the music.
+/// What the runs check.
+#[derive(Clone, Copy)]
+pub(super) enum Subject {
+    Music,
+    LiveSound,
+    Schedule,
+}
+
+impl Subject {
+    fn flag(self) -> &'static str {
+        match self {
+            Self::Music => "--outages",
+            Self::LiveSound => "--live",
+            Self::Schedule => "--schedules",
+        }
+    }
+
+    fn simulate(self, seed: u64) -> Result<String> {
+        match self {
+            Self::Music => simulate(seed),
+            Self::LiveSound => live::simulate(seed),
+            Self::Schedule => schedules::simulate(seed),
+        }
+    }
+}
+
+/// Runs each seed in a process of its own, and returns the exit code.
 pub(super) fn run(
     seeds: &[u64],
-    has_schedule: bool,
+    subject: Subject,
     planted: Option<&str>,
     output: Output,
 ) -> Result<u8> {
     if let Ok(seed) = std::env::var(SEED_VARIABLE) {
         planted.map(plant).transpose()?;
-        let simulate = if has_schedule { schedules::simulate } else { simulate };
-        output.say(simulate(seed.parse()?)?);
+        output.say(subject.simulate(seed.parse()?)?);
         return Ok(0);
     }
     let mut code = 0;
     for &seed in seeds {
         let mut child = Command::new(std::env::current_exe()?);
-        child.args(["sim", "--outages"]).args(planted.map(|bug| format!("--planted={bug}")));
-        child.args(has_schedule.then_some("--schedules"));
+        child.args(["sim", subject.flag()]).args(planted.map(|bug| format!("--planted={bug}")));
         child.env_clear().env(SEED_VARIABLE, seed.to_string());
         child.envs(std::env::var_os("JAM_LOG").map(|filter| ("JAM_LOG", filter)));
         let ran = child.stderr(Stdio::inherit()).output().context("can't start a simulation")?;

@@ -1,4 +1,4 @@
-//! `jam-chaos sim --outages --schedules`: a weekly time falls due around a failover or an outage, in a night in which the clocks change.
+//! `jam-chaos sim --schedules`: a weekly time falls due around a failover or an outage, in a night in which the clocks change.
 //!
 //! The time calls the last song. Its owner opens requests again whenever they are closed, so a second firing would show.
 
