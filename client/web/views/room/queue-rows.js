@@ -79,9 +79,7 @@ export function waitingRow(list, item, index, isWhole) {
     (!!song.id || mayRemove) &&
       iconButton('more', `More about ${title}`, more, { id: `more-${item.row}`, className: 'more' }),
     // Any move makes a request of a pick, so it only has *Play next*.
-    mayMove &&
-      !(isWhole && section === 'pick') &&
-      grip(list, { index, id: `move-${item.row}`, title }, moveBefore),
+    mayMove && !(isWhole && section === 'pick') && grip(list, { index, id: `move-${item.row}`, title }, moveBefore),
   );
   if (visit.isDj) row.ondblclick = (event) => /** @type {Element} */ (event.target).closest('button, a') || playNow();
   if (mayRemove) swipe(list, index, row, drop);

@@ -28,8 +28,12 @@ export function startMissedTimes() {
   const isNew = changes();
   watch(undefined, () => isNew([visit.may('manage')]) && load());
   watchOrder(new AbortController().signal, load);
-  const count = () => (missed.code === visit.code && visit.may('manage') && currentPath() !== path() ? missed.count : 0);
+  const count = () =>
+    missed.code === visit.code && visit.may('manage') && currentPath() !== path() ? missed.count : 0;
   const notice = () =>
-    count() > 0 && [h('p', '', `${counted(count(), 'scheduled time')} did not go as planned`), link(path(), 'button', 'See why')];
+    count() > 0 && [
+      h('p', '', `${counted(count(), 'scheduled time')} did not go as planned`),
+      link(path(), 'button', 'See why'),
+    ];
   notices.append(live(undefined, () => [count(), visit.code], notice, h('div', { id: 'missed', className: 'notice' })));
 }

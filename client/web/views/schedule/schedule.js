@@ -106,7 +106,9 @@ function announcements(editor, all) {
     };
     const remove = async () => {
       show(await rpc('Schedule/Remove', { room, id }));
-      toast(`Removed ${title}`, () => rpc('Schedule/Announce', { room, track, title, every_minutes: every }).then(show));
+      toast(`Removed ${title}`, () =>
+        rpc('Schedule/Announce', { room, track, title, every_minutes: every }).then(show),
+      );
     };
     const when = every > 0 ? `Every ${counted(every, 'minute')}` : 'On request';
     const about = lines(title, when, minutes(clip.length_ms), clip.lost && 'Its clip is lost; add the file again');

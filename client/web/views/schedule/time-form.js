@@ -130,7 +130,11 @@ function speakerFields(known, speakers) {
   const limits = { type: 'number', min: '0', max: '100', required: false, placeholder: 'As it is then' };
   return [
     ...speakers.map(({ id, name, isOn }) => setting(`Play on ${name}`, switchBox(id, isOn))),
-    field('Volume of these speakers, from 0 to 100', 'volume', { ...limits, id: 'time-volume', value: `${known?.volume ?? ''}` }),
+    field('Volume of these speakers, from 0 to 100', 'volume', {
+      ...limits,
+      id: 'time-volume',
+      value: `${known?.volume ?? ''}`,
+    }),
   ];
 }
 
