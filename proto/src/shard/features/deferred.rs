@@ -89,6 +89,7 @@ impl Shard {
         items.peek().is_some()
             && items.all(|item| self.has_file(item, track) && self.is_online(item))
             && !self.people.is_uploaded(track)
+            && !self.is_clip(track)
     }
 
     /// Whether a node needs a track before it may vote: all but lost tracks, and deferred ones whose files still exist.
@@ -110,7 +111,6 @@ impl Shard {
             && self.is_replaceable(track)
             && self.library.items_of(track).all(|item| item.used <= self.aged(now) - FRESH)
             && !self.is_queued(track)
-            && !self.is_clip(track)
     }
 
     fn has_file(&self, item: &Item, track: TrackId) -> bool {

@@ -73,6 +73,9 @@ impl Queueing {
             _ => request.id.clone_from(&time.list),
         }
         let members = self.members.clone();
-        self.changes.compute(move || Start::of(&state, &members, &viewer, &request)).await?
+        let now_unix = self.changes.people.now_unix();
+        self.changes
+            .compute(move || Start::of(&state, &members, &viewer, &request, now_unix))
+            .await?
     }
 }

@@ -106,7 +106,8 @@ impl Reader {
         let code = RoomCode::parse(&state.speaker_list(id).room).ok()?;
         state.may_enter(Some(id), &code).ok()?;
         let sounding = state.room(&code)?.at(now);
-        let entry = sounding.entry.filter(|_| sounding.playing)?;
+        let entry =
+            sounding.entry.filter(|it| sounding.playing && !it.added_by.is_announcement())?;
         let song = match state.library().items_of(entry.track).max_by_key(|it| self.viewer.sees(it))
         {
             Some(item)
