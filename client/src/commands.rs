@@ -37,6 +37,7 @@ mod reorder;
 mod repeat;
 mod rooms;
 mod rules;
+mod schedule;
 mod search;
 mod shell;
 mod titles;
@@ -141,6 +142,9 @@ async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), 
         AnyVerb::Podcast(args) => podcasts::run(&typed.logged_in(), args).boxed_local().await,
         AnyVerb::Collection(verb) => {
             Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
+        }
+        AnyVerb::Schedule(verb) => {
+            schedule::run(&typed.logged_in(), verb, output).boxed_local().await
         }
         AnyVerb::Party(verb) => party::run(&typed.logged_in(), verb, output).boxed_local().await,
         AnyVerb::Radio(verb) => Box::pin(radio::run(&typed.logged_in(), verb, output)).await,

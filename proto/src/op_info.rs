@@ -102,6 +102,7 @@ pub fn queued_song(op: &Op) -> Option<(&str, bool)> {
     match change.kind.as_ref()? {
         library_change::Kind::QueueItem(queue) => Some((&queue.room, queue.now)),
         library_change::Kind::ResumeEntry(resume) => Some((&resume.room, true)),
+        library_change::Kind::ChangeSchedule(it) => it.queued_song(),
         library_change::Kind::Refill(refill) => Some((&refill.room, false)),
         library_change::Kind::ChangeOrder(order) => match order.kind.as_ref()? {
             change_order::Kind::StartList(start) => Some((&order.room, start.now)),

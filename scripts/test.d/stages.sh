@@ -140,12 +140,14 @@ simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --keep "$target/si
 stage_sim() {
     simulate 5..8
     "$bin/jam-chaos" sim --outages --seeds 0..9
+    "$bin/jam-chaos" sim --schedules --seeds 0..11
 }
 
 stage_seeds() {
     use_dist
     simulate 5..108 --twice
     "$bin/jam-chaos" sim --outages --seeds 10..209
+    "$bin/jam-chaos" sim --schedules --seeds 12..131
     simulate 1..20 --twice --edges 2
     simulate 21..40 --twice --edges 2 --store
 }

@@ -78,6 +78,7 @@ try {
     played: `/j/${room}/played`,
     people: `/j/${room}/people`,
     settings: `/j/${room}/settings`,
+    schedule: `/j/${room}/schedule`,
     account: '/account',
     server: '/server/library',
     nodes: '/server',

@@ -57,6 +57,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Recommendation commands", &["similar", "radio", "mix"]),
     ("Podcast commands", &["podcast"]),
     ("Party commands", &["last-song", "recap", "wishes"]),
+    ("Schedule commands", &["schedule", "announce", "wall"]),
     ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),
     (
         "Account commands",

@@ -26,6 +26,7 @@ pub(super) mod radio;
 mod remove_machine;
 pub(super) mod rows;
 mod rules;
+pub(super) mod schedule;
 
 use std::path::PathBuf;
 

@@ -77,6 +77,7 @@ pub(super) async fn history(
 ) -> Result<(), Failure> {
     let listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
     let mut played = listing.view.room.history_at(listing.view.settled());
+    played.retain(|entry| !entry.added_by.is_announcement());
     played.drain(..played.len().saturating_sub(args.limit.unwrap_or(usize::MAX)));
     listing.show(&played, "nothing was played yet", || {
         text::queue(&played, None, false, |_| String::new())

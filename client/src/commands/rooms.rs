@@ -165,6 +165,9 @@ pub(super) async fn status(
         Some(format) => output.line(format.fill(|field| status_field(&view, field))),
         None => {
             let order = read::queued(options, &mut target, &view).await;
+            if order.as_ref().is_some_and(|order| order.missed_times > 0) {
+                output.warn(text::MISSED_TIME);
+            }
             output.show(
                 || with_age(status_json(&view, order.as_ref()), is_stale, stale_ms),
                 || colour::lines(&status_text(&view, order.as_ref()), true),

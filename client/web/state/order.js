@@ -1,6 +1,7 @@
 // Reading and editing all that the room will play. The socket carries only the queued entries, so views fetch what they show.
 
 import { counted, duration } from '../ui/format.js';
+import { isAnnouncement } from './announcements.js';
 import { changed, nodes, rpc, watch } from './app.js';
 import { asRow } from './catalog.js';
 import { connectedRoom } from './commands.js';
@@ -128,6 +129,7 @@ function ofEntries(entries, offset, total, firstMs) {
       after_ms: endMs - entry.length_ms,
       round: null,
       sorted: false,
+      announcement: isAnnouncement(entry),
     };
   });
   const requests = Math.max(0, total);
@@ -141,6 +143,8 @@ function ofEntries(entries, offset, total, firstMs) {
     can_undo_clear: false,
     can_restore_requests: false,
     can_restore_lists: false,
+    wall_text: '',
+    missed_times: 0,
     isWhole: false,
   };
 }

@@ -5,6 +5,7 @@ import { Probes } from '../net/probes.js';
 import { Room } from '../net/room.js';
 import { isPhone } from '../sound/phone.js';
 import { positionAt, spanAt } from '../sound/timeline.js';
+import { isAnnouncement } from './announcements.js';
 import { changed, clock, events, nodes, player, userName } from './app.js';
 import { tellRemovals } from './removals.js';
 
@@ -126,6 +127,7 @@ class Visit {
   /** @param {string} right One of `You.may`. @param {Entry | null} [entry] One's own entries need only `edit_own`. */
   may(right, entry) {
     if (!this.room || this.isWall) return false;
+    if (isAnnouncement(entry ?? null)) return this.room.may('back');
     return this.room.may(right) || (!!entry && this.room.isYou(entry.added_by) && this.room.may('edit_own'));
   }
 

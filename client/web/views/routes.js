@@ -48,6 +48,7 @@ const VIEWS = new Map(
     'j/': async () => (await lazy.queue()).queueView,
     'j/played': async () => (await lazy.queue()).playedView,
     'j/people': async () => (await lazy.people()).peopleView,
+    'j/schedule': async () => (await lazy.schedule()).scheduleView,
     'j/settings': async () => (await lazy.settings()).settingsView,
   }),
 );

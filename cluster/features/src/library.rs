@@ -13,4 +13,5 @@ pub mod queueing;
 pub mod radio;
 pub mod refill;
 pub mod rows;
+pub mod schedule;
 pub mod sources;

@@ -18,6 +18,8 @@ use jam_features::library::order::fill::FillOrders;
 use jam_features::library::queueing::Queueing;
 use jam_features::library::radio::Recommender;
 use jam_features::library::refill::RefillCursors;
+use jam_features::library::schedule::ScheduleService;
+use jam_features::library::schedule::run::RunSchedules;
 use jam_features::listening::podcasts::PodcastsService;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use tokio::task::JoinSet;
@@ -57,6 +59,9 @@ impl Parts {
         self.open_radio(joined, &queueing.changes, &recommender, routes, tasks);
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));
         tasks.spawn(self.leader(joined.group).repeat(FillOrders::new(queueing.clone())));
+        tasks.spawn(self.leader(joined.group).repeat(RunSchedules::new(queueing.clone())));
+        let schedule = Arc::new(ScheduleService { queueing: queueing.clone() });
+        routes.add_schedule(&schedule, REQUEST_BYTES_MAX);
         let blobs = joined.blobs.clone();
         let leader = self.leader(joined.group);
         tasks.spawn(Copies { queueing: queueing.clone(), blobs, leader }.run());

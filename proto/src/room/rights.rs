@@ -28,6 +28,15 @@ pub fn may(
         Command::Enqueue { next: true, .. } => {
             guests_if(Switch::GuestsAdd).max(guests_if(Switch::GuestsAddNext))
         }
+        Command::Remove { entry }
+        | Command::Skip { entry }
+        | Command::Vote { entry, .. }
+        | Command::Seek { entry, .. }
+        | Command::Move { entry, .. }
+            if room.entry(entry).is_some_and(|entry| entry.added_by.is_announcement()) =>
+        {
+            Role::FOR_ANNOUNCEMENTS
+        }
         Command::Remove { entry } | Command::Skip { entry } | Command::Note { entry, .. }
             if is_own(entry) =>
         {
@@ -71,6 +80,8 @@ pub fn may(
 impl Role {
     /// The lowest role that may remove, skip and annotate its own songs.
     pub(crate) const FOR_OWN_SONGS: Self = Self::Guest;
+    /// The lowest role that may remove, skip or seek in an announcement, whatever guests may do to songs.
+    pub(crate) const FOR_ANNOUNCEMENTS: Self = Self::Dj;
 }
 
 impl Settings {

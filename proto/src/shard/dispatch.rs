@@ -63,6 +63,7 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::PickSong(it) => to::<Radio>(radio::Change::Pick(it)),
         Kind::StoreMixes(it) => to::<Radio>(radio::Change::StoreMixes(it)),
         Kind::SetFeatures(it) => to::<Radio>(radio::Change::SetAudioFeatures(it)),
+        Kind::ChangeSchedule(it) => to::<super::features::schedules::Schedules>(it),
         Kind::SetRegions(it) => to::<AccountRegions>(it),
         Kind::ChangeParty(it) => route_party(it),
     }

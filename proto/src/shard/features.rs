@@ -21,6 +21,7 @@ pub(super) mod orders;
 pub(super) mod positions;
 pub(super) mod radio;
 mod regions;
+pub(super) mod schedules;
 pub(super) mod wishes;
 
 use self::export::Field;
@@ -73,6 +74,7 @@ pub(super) struct Features {
     pub orders: orders::RoomOrders,
     pub evenings: evenings::Evenings,
     pub wishes: wishes::WishLists,
+    pub schedules: schedules::Schedules,
     pub deferred: deferred::DeferredTracks,
     pub guest_access: guest_access::GuestAccess,
 }
@@ -89,6 +91,7 @@ const ALL: &[Hooks] = &[
     Hooks::of::<lyrics::Lyrics>(),
     Hooks::of::<evenings::Evenings>(),
     Hooks::of::<wishes::WishLists>(),
+    Hooks::of::<schedules::Schedules>(),
     Hooks::of::<AccountRegions>(),
     Hooks::of::<deferred::DeferredTracks>(),
     Hooks::of::<guest_access::GuestAccess>(),

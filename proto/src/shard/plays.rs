@@ -164,6 +164,9 @@ impl Shard {
         if self.is_before_arrival(key.id(), room.code(), EntryId(claim.entry)) {
             return None;
         }
+        if self.is_announcement(room, claim) {
+            return None;
+        }
         let history = self.plays.history(room.code(), key);
         if let Some(item) = history.and_then(|history| history.item_of(claim.entry)) {
             return Some(item);

@@ -66,6 +66,7 @@ fn levels_of_library_changes() {
         ],
     );
     check(library, 13, [Some(Kind::ChangeParty(any()))]);
+    check(library, 17, [Some(Kind::ChangeSchedule(any()))]);
     check(library, 16, [Some(Kind::SetLoudness(any()))]);
 }
 

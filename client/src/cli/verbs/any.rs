@@ -20,6 +20,7 @@ use super::podcasts::PodcastArgs;
 use super::radio::RadioVerb;
 use super::remove_machine::RemoveMachine;
 use super::rows::OrderVerb;
+use super::schedule::ScheduleVerb;
 use super::{Verb, aliases};
 
 #[derive(Subcommand, Debug)]
@@ -70,6 +71,8 @@ pub(crate) enum AnyVerb {
     Radio(RadioVerb),
     #[command(flatten)]
     Party(PartyVerb),
+    #[command(flatten)]
+    Schedule(ScheduleVerb),
     #[command(flatten)]
     Offline(OfflineVerb),
     #[command(flatten)]
@@ -187,6 +190,7 @@ impl AnyVerb {
             Self::Podcast(args) => args.changes_something(),
             Self::Collection(verb) => verb.changes_something(),
             Self::Party(verb) => verb.changes_something(),
+            Self::Schedule(verb) => verb.changes_something(),
             Self::Radio(verb) => verb.changes_something(),
             Self::Catalog(verb) => verb.changes_something(),
             Self::Listening(verb) => verb.changes_something(),

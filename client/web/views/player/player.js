@@ -1,6 +1,7 @@
 // The one player: a bar on a desktop, a mini-player on a phone, and the full screen on both.
 
 import { isIos } from '../../sound/phone.js';
+import { isAnnouncement } from '../../state/announcements.js';
 import { changed, events, watch } from '../../state/app.js';
 import { control } from '../../state/commands.js';
 import { deck, decks } from '../../state/deck.js';
@@ -109,6 +110,7 @@ function controls() {
       deck().may('skip'),
       repeat,
       list?.shuffle,
+      isAnnouncement(visit.current),
     ];
   };
   return live(undefined, key, () => hasDeck() && buttons(deck()), h('div', 'controls'));
@@ -144,6 +146,7 @@ function buttons(it) {
 }
 
 function voteButton() {
+  if (isAnnouncement(visit.current)) return null;
   if (!visit.state || !visit.may('vote')) return null;
   const { by, needed } = visit.state.votes;
   const hasVoted = by.some((person) => visit.room?.isYou(person));

@@ -10,6 +10,7 @@ import { counted, ROLES } from '../../ui/format.js';
 import { ask, field, select, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm } from '../../ui/overlays.js';
 import { editRegions } from '../account/regions.js';
+import { scheduleLink } from '../schedule/links.js';
 import { inviteList } from './invite.js';
 import { roomTabs } from './status.js';
 
@@ -47,6 +48,7 @@ export async function settingsView({ signal }) {
         lines(visit.state?.name, `Code ${visit.code}`),
         visit.may('manage') && button('Rename', rename, { id: 'rename-room' }),
       ),
+      visit.may('manage') && scheduleLink(),
       ...(visit.may('manage') ? rules(library() ?? first) : [summary(library() ?? first)]),
       region(first.region),
       links,
