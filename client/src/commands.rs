@@ -38,6 +38,7 @@ mod reorder;
 mod repeat;
 mod rooms;
 mod rules;
+mod schedule;
 mod search;
 mod shell;
 mod stations;
@@ -147,6 +148,9 @@ async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), 
         }
         AnyVerb::Collection(verb) => {
             Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
+        }
+        AnyVerb::Schedule(verb) => {
+            schedule::run(&typed.logged_in(), verb, output).boxed_local().await
         }
         AnyVerb::Party(verb) => party::run(&typed.logged_in(), verb, output).boxed_local().await,
         AnyVerb::Radio(verb) => Box::pin(radio::run(&typed.logged_in(), verb, output)).await,

@@ -141,6 +141,7 @@ stage_sim() {
     simulate 5..8
     "$bin/jam-chaos" sim --outages --seeds 0..9
     "$bin/jam-chaos" sim --live --seeds 0..3
+    "$bin/jam-chaos" sim --schedules --seeds 0..11
 }
 
 stage_seeds() {
@@ -148,6 +149,7 @@ stage_seeds() {
     simulate 5..108 --twice
     "$bin/jam-chaos" sim --outages --seeds 10..209
     "$bin/jam-chaos" sim --live --seeds 4..43
+    "$bin/jam-chaos" sim --schedules --seeds 12..131
     simulate 1..20 --twice --edges 2
     simulate 21..40 --twice --edges 2 --store
 }

@@ -59,6 +59,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Podcast commands", &["podcast"]),
     ("Station commands", &["station"]),
     ("Party commands", &["last-song", "recap", "wishes"]),
+    ("Schedule commands", &["schedule", "announce", "wall"]),
     ("Guest and member commands", &["invite", "invites", "role", "kick", "ban", "unban"]),
     (
         "Account commands",

@@ -28,6 +28,7 @@ mod remove_machine;
 pub(super) mod rows;
 mod rules;
 pub(super) mod stations;
+pub(super) mod schedule;
 
 use std::path::PathBuf;
 

@@ -14,5 +14,6 @@ pub mod queueing;
 pub mod radio;
 pub mod refill;
 pub mod rows;
+pub mod schedule;
 pub mod sources;
 pub mod stations;

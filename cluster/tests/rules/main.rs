@@ -28,3 +28,4 @@ mod polling;
 mod presence;
 mod stations;
 mod station_streams;
+mod schedules;

@@ -23,6 +23,7 @@ pub(super) mod positions;
 pub(super) mod radio;
 mod regions;
 pub(super) mod stations;
+pub(super) mod schedules;
 pub(super) mod wishes;
 
 use self::export::Field;
@@ -77,6 +78,7 @@ pub(super) struct Features {
     pub evenings: evenings::Evenings,
     pub wishes: wishes::WishLists,
     pub stations: stations::StationLists,
+    pub schedules: schedules::Schedules,
     pub deferred: deferred::DeferredTracks,
     pub guest_access: guest_access::GuestAccess,
 }
@@ -95,6 +97,7 @@ const ALL: &[Hooks] = &[
     Hooks::of::<evenings::Evenings>(),
     Hooks::of::<wishes::WishLists>(),
     Hooks::of::<stations::StationLists>(),
+    Hooks::of::<schedules::Schedules>(),
     Hooks::of::<AccountRegions>(),
     Hooks::of::<deferred::DeferredTracks>(),
     Hooks::of::<guest_access::GuestAccess>(),

@@ -22,6 +22,7 @@ use super::radio::RadioVerb;
 use super::remove_machine::RemoveMachine;
 use super::rows::OrderVerb;
 use super::stations::StationArgs;
+use super::schedule::ScheduleVerb;
 use super::{Verb, aliases};
 
 #[derive(Subcommand, Debug)]
@@ -77,6 +78,8 @@ pub(crate) enum AnyVerb {
     Radio(RadioVerb),
     #[command(flatten)]
     Party(PartyVerb),
+    #[command(flatten)]
+    Schedule(ScheduleVerb),
     #[command(flatten)]
     Offline(OfflineVerb),
     #[command(flatten)]
@@ -202,6 +205,7 @@ impl AnyVerb {
             Self::Station(args) => args.changes_something(),
             Self::Collection(verb) => verb.changes_something(),
             Self::Party(verb) => verb.changes_something(),
+            Self::Schedule(verb) => verb.changes_something(),
             Self::Radio(verb) => verb.changes_something(),
             Self::Catalog(verb) => verb.changes_something(),
             Self::Listening(verb) => verb.changes_something(),

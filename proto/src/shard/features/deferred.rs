@@ -89,6 +89,7 @@ impl Shard {
         items.peek().is_some()
             && items.all(|item| self.has_file(item, track) && self.is_online(item))
             && !self.people.is_uploaded(track)
+            && !self.is_clip(track)
     }
 
     /// Whether a node needs a track before it may vote: all but lost tracks, and deferred ones whose files still exist.
