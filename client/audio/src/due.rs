@@ -2,10 +2,14 @@
 
 use jam_proto::event::Entry;
 use jam_proto::ids::{EntryId, TrackId};
+use jam_proto::live::{Live, chunk};
 use jam_proto::room::Room;
 use jam_proto::time::{FLICKS_PER_SECOND, Flicks, SharedTime};
 
 use super::PlayerState;
+
+/// The length of live sound as a song: eleven years.
+const LIVE_FRAMES: u64 = 1 << 44;
 
 /// What the room schedules for a stretch of time.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -19,10 +23,10 @@ pub struct Due {
     pub origin: SharedTime,
 }
 
-/// The current song.
+/// The current song, or live sound in its place.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Song {
-    /// The song's queue entry.
+    /// The song's queue entry, or the id of the stream.
     pub entry: EntryId,
     /// The id of the song's file.
     pub track: TrackId,
@@ -30,11 +34,16 @@ pub struct Song {
     pub frames: u64,
     /// The sample rate.
     pub rate: u32,
+    /// For live sound, the number of the chunk that begins at frame 0.
+    pub first_chunk: Option<i64>,
 }
 
 impl Due {
     /// What is due at `time`, and until when.
     pub fn at(room: &Room, time: SharedTime) -> (Self, Option<SharedTime>) {
+        if let Some(live) = room.live().filter(|live| live.sounds_at(time)) {
+            return (Self::of_live(live), live.until);
+        }
         let sounding = room.at(time);
         let song = sounding.entry.as_ref().map(Song::of);
         let state = match (sounding.playing, song) {
@@ -43,7 +52,27 @@ impl Due {
             (false, _) => PlayerState::Paused,
         };
         let reference = if state == PlayerState::Playing { time } else { SharedTime(0) };
-        (Self { state, song, origin: reference - sounding.position }, sounding.until)
+        let live_from = room.live().map(|live| live.from).filter(|from| *from > time);
+        let until = sounding.until.into_iter().chain(live_from).min();
+        (Self { state, song, origin: reference - sounding.position }, until)
+    }
+
+    /// It begins a chunk early. So the decoder gets its preroll, and the sound is faded in like the middle of a song.
+    fn of_live(live: &Live) -> Self {
+        let first = chunk::number_at(live.from) - 1;
+        let song = Song {
+            entry: live.stream,
+            track: TrackId([0; 32]),
+            frames: LIVE_FRAMES,
+            rate: chunk::SAMPLE_RATE,
+            first_chunk: Some(first),
+        };
+        Self { state: PlayerState::Playing, song: Some(song), origin: chunk::due(first) }
+    }
+
+    /// Whether this is live sound.
+    pub fn is_live(&self) -> bool {
+        self.song.is_some_and(|song| song.first_chunk.is_some())
     }
 
     /// The song that is due to sound.
@@ -65,7 +94,13 @@ impl Due {
 impl Song {
     /// The song of a queue entry.
     pub fn of(entry: &Entry) -> Self {
-        Self { entry: entry.id, track: entry.track, frames: entry.frames, rate: entry.sample_rate }
+        Self {
+            entry: entry.id,
+            track: entry.track,
+            frames: entry.frames,
+            rate: entry.sample_rate,
+            first_chunk: None,
+        }
     }
 
     /// The song's exact duration.

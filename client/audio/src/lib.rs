@@ -41,6 +41,8 @@ mod files;
 mod gate;
 mod history;
 mod library;
+#[doc(hidden)]
+pub mod live;
 mod mixer;
 mod output;
 mod periodic;
@@ -219,7 +221,7 @@ impl PlayerState {
 pub struct PlayerStatus {
     /// The player's state.
     pub state: PlayerState,
-    /// The song, if one is current.
+    /// The song, if one is current, or the id of the live sound that is due.
     pub entry: Option<EntryId>,
     /// The frame of the song that is sounding.
     pub frame: u64,

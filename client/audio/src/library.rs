@@ -6,6 +6,7 @@ use jam_proto::event::Entry;
 use jam_proto::ids::{EntryId, TrackId};
 
 use super::due::Song;
+use super::live::{LiveChunks, LiveSource, StreamKey};
 use super::ring::CHANNELS;
 use super::{SampleSource, SongSource};
 
@@ -25,6 +26,10 @@ impl SampleSource for SilentSource {
 
 /// Opens songs, and keeps a few of them open.
 pub struct Library {
+    /// The live sound on this machine.
+    pub live: Arc<LiveChunks>,
+    /// The clock epoch whose chunks are played.
+    pub epoch: u64,
     songs: Arc<dyn SongSource>,
     audible: bool,
     normalizes: bool,
@@ -43,7 +48,15 @@ const RETRY_NS: i64 = 1_000_000_000;
 impl Library {
     /// Creates a cache over `songs`. If the output is not `audible`, nothing is decoded.
     pub fn new(songs: Arc<dyn SongSource>, audible: bool, normalizes: bool) -> Self {
-        Self { songs, audible, normalizes, open: Vec::new(), not_before: Vec::new() }
+        Self {
+            live: Arc::default(),
+            epoch: 0,
+            songs,
+            audible,
+            normalizes,
+            open: Vec::new(),
+            not_before: Vec::new(),
+        }
     }
 
     /// The factor that normalizes a song's loudness, or 1 if normalization is off.
@@ -59,15 +72,33 @@ impl Library {
     /// Whether a song can be played from `frame` on: at least 50 ms are available, and it has not just failed to open.
     pub fn has(&self, song: &Song, frame: u64, now_ns: i64) -> bool {
         let moment = u64::from(song.rate / MOMENTS_PER_SECOND);
+        if song.first_chunk.is_some() {
+            return self.here_until(song, frame, now_ns) >= frame + moment;
+        }
         self.may_open(&song.track, now_ns) && self.songs.has(&song.track, frame, frame + moment)
     }
 
     /// The frame up to which a song can be played without a gap, starting at `frame`.
     pub fn here_until(&self, song: &Song, frame: u64, now_ns: i64) -> u64 {
+        if let Some(first) = song.first_chunk {
+            return self.live.here_until(self.key(song.entry), first, frame);
+        }
         match self.may_open(&song.track, now_ns) {
             true => self.songs.here_until(&song.track, frame).min(song.frames),
             false => frame,
         }
+    }
+
+    /// Returns a decoder of live sound whose frames count from the chunk `first`.
+    pub fn open_live(&self, stream: EntryId, first: i64) -> Box<dyn SampleSource> {
+        if !self.audible {
+            return Box::new(SilentSource);
+        }
+        Box::new(LiveSource::new(self.live.clone(), self.key(stream), first))
+    }
+
+    fn key(&self, stream: EntryId) -> StreamKey {
+        StreamKey { stream, epoch: self.epoch }
     }
 
     fn may_open(&self, track: &TrackId, now_ns: i64) -> bool {

@@ -6,7 +6,7 @@ use jam_proto::quality::Quality;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 
-use super::due::{Due, Playhead};
+use super::due::{Due, Playhead, Song};
 use super::fade::Fade;
 use super::library::Library;
 use super::resample::Resampler;
@@ -61,7 +61,7 @@ impl Mixer {
         step: f64,
         now_ns: i64,
     ) -> bool {
-        let (Some(song), Some(entry)) = (due.sounding(), room.at(playhead.time()).entry) else {
+        let Some(song) = due.sounding() else {
             self.fade_out();
             return false;
         };
@@ -94,13 +94,8 @@ impl Mixer {
             Some(_) => self.end_source(),
             None => self.fade_out(),
         }
-        let part = match upcoming {
-            Some(part) => part,
-            None => {
-                let Some(sound) = self.library.take(&entry, now_ns) else { return false };
-                let gain = self.library.gain(&entry);
-                Part { entry: song.entry, frames: song.frames, sound, gain }
-            }
+        let Some(part) = upcoming.or_else(|| self.open(room, &song, playhead, now_ns)) else {
+            return false;
         };
         let at = due.frame_at(playhead);
         let step = step * song.frames_per_flick();
@@ -181,6 +176,18 @@ impl Mixer {
                 self.library.prepare(&entry, now_ns);
             }
         }
+    }
+
+    /// Opens `song`, which is due at the playhead.
+    fn open(&mut self, room: &Room, song: &Song, playhead: Playhead, now_ns: i64) -> Option<Part> {
+        let (sound, gain) = match song.first_chunk {
+            Some(first) => (self.library.open_live(song.entry, first), 1.0),
+            None => {
+                let entry = room.at(playhead.time()).entry?;
+                (self.library.take(&entry, now_ns)?, self.library.gain(&entry))
+            }
+        };
+        Some(Part { entry: song.entry, frames: song.frames, sound, gain })
     }
 
     fn plays(&self, entry: &Entry) -> bool {

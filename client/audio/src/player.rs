@@ -11,6 +11,7 @@ use jam_world::{Pacer, World};
 use super::clocks::ClockPair;
 use super::gate::Window;
 use super::library::Library;
+use super::live::LiveChunks;
 use super::output::Output;
 use super::render::{Absence, Renderer};
 use super::report::Report;
@@ -39,6 +40,7 @@ struct Shared {
     /// The timestamps of the room's changes that were announced to the player since its last turn.
     changes: Mutex<Vec<SharedTime>>,
     status: Mutex<PlayerStatus>,
+    live: Arc<LiveChunks>,
 }
 
 /// The time between two turns of the player's loop. A turn costs as much as decoding a tenth of this time, so turns are rare. The
@@ -90,6 +92,7 @@ impl Player {
             trim_ns: Mutex::new(config.trim_ns),
             changes: Mutex::default(),
             status: Mutex::default(),
+            live: Arc::default(),
         });
         let urgent = config.urgent;
         let start = || Playing::start(world.clone(), config, inputs, shared.clone(), waits);
@@ -111,6 +114,12 @@ impl Player {
     #[doc(hidden)]
     pub fn has_opened(&self) -> bool {
         self.shared.has_opened.load(Ordering::Relaxed)
+    }
+
+    /// Where the player takes the room's live sound from.
+    #[doc(hidden)]
+    pub fn live_chunks(&self) -> &Arc<LiveChunks> {
+        &self.shared.live
     }
 
     /// Changes this listener's volume, 0.0 to 1.0.
@@ -227,7 +236,8 @@ impl Playing {
     ) -> Result<Self, AudioError> {
         let trace = config.trace.as_deref().map(Trace::create).transpose()?;
         let is_audible = config.output != OutputSpec::None;
-        let library = Library::new(inputs.songs.clone(), is_audible, config.normalizes);
+        let mut library = Library::new(inputs.songs.clone(), is_audible, config.normalizes);
+        library.live = shared.live.clone();
         let (output, writer) = Output::open(world.clone(), config, shared.gain(), waits)?;
         shared.status().trouble = output.trouble().map(str::to_owned);
         let renderer = if let Some((device, writer)) = output.device().zip(writer) {

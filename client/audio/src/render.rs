@@ -87,6 +87,8 @@ pub struct Renderer {
     since_underrun: u32,
     /// Whether a song ever sounded.
     sounded: bool,
+    /// What sounded last.
+    last_sounded: Option<Due>,
     prepared_ns: i64,
 }
 
@@ -128,6 +130,7 @@ impl Renderer {
             silence: SilenceMeter::default(),
             since_underrun: UNDERRUN_OVER_AFTER,
             sounded: false,
+            last_sounded: None,
             prepared_ns: i64::MIN / 2,
         }
     }
@@ -215,6 +218,7 @@ impl Renderer {
         self.known_map = view.as_ref().map(|view| view.map).or(self.known_map);
         self.view = view;
         let (Some(room), Some(view)) = (self.room.clone(), self.view.clone()) else { return false };
+        self.mixer.library.epoch = view.epoch;
         if !self.clock.ready() || self.period == 0 {
             return false;
         }
@@ -263,9 +267,10 @@ impl Renderer {
         FLICKS_PER_SECOND as f64 / f64::from(self.rate)
     }
 
-    /// Whether a song ever sounded.
-    pub(super) fn has_sounded(&self) -> bool {
-        self.sounded
+    /// The state while the audio for `due` is missing. Live sound begins a delay after its start, which is no dropout.
+    pub(super) fn lacking(&self, due: &Due) -> PlayerState {
+        let has_begun = self.sounded && (!due.is_live() || self.last_sounded == Some(*due));
+        if has_begun { PlayerState::Starved } else { PlayerState::Joining }
     }
 
     /// The number of frames for which audio was due but missing.

@@ -85,10 +85,8 @@ impl Renderer {
         let Some((frame, piece)) = piece else {
             // Nothing was rendered for this frame: there is a gap, or the player has just started.
             let (due, _) = Due::at(room, view.map.at(now_raw_ns + self.trim_ns));
-            let state =
-                if self.has_sounded() { PlayerState::Starved } else { PlayerState::Joining };
             return Report {
-                state: if due.sounding().is_some() { state } else { due.state },
+                state: if due.sounding().is_some() { self.lacking(&due) } else { due.state },
                 song: due.song,
                 ..silent
             };

@@ -101,7 +101,10 @@ impl Trace {
             room: context.room.map(str::to_owned),
             revision: context.revision,
             entry: report.song.map(|song| song.entry.0),
-            track: report.song.map(|song| song.track.to_string()),
+            track: report
+                .song
+                .filter(|song| song.first_chunk.is_none())
+                .map(|song| song.track.to_string()),
             frame: report.frame,
             sample_rate: report.song.map_or(0, |song| song.rate),
             rate_ppm: round_ppm(report.rate_ppm),

@@ -52,8 +52,7 @@ impl Renderer {
         let state = match due.state {
             // Audio that the source reported as available may be gone or damaged.
             PlayerState::Playing if has_source && is_whole => PlayerState::Playing,
-            PlayerState::Playing if self.sounded => PlayerState::Starved,
-            PlayerState::Playing => PlayerState::Joining,
+            PlayerState::Playing => self.lacking(&due),
             state => state,
         };
         let quality = self.mixer.quality().filter(|_| has_source && is_whole);
@@ -68,6 +67,9 @@ impl Renderer {
         // During silence the playhead can be realigned inaudibly.
         self.aligned = has_source;
         self.sounded |= has_source;
+        if has_source {
+            self.last_sounded = Some(due);
+        }
         piece
     }
 

@@ -5,6 +5,7 @@ mod changes;
 mod clocks;
 mod devices;
 mod holes;
+mod live;
 mod real_songs;
 mod seams;
 
