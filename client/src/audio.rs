@@ -1,5 +1,6 @@
 //! Playing: from a room, a clock and songs on disk to sound. The code is in [`jam_audio`].
 
+pub(crate) use jam_audio::live::{LiveChunks, StreamKey};
 pub use jam_audio::{
     AudioError, ClockStanding, ClockView, InvalidOutput, OutputInfo, OutputSpec, Player,
     PlayerConfig, PlayerInputs, PlayerState, PlayerStatus, Response, SampleSource, Silence, Sink,

@@ -1,8 +1,8 @@
 //! A listener: all of `jam join` except the terminal interface.
 //!
-//! It starts four parts and passes state between them. The follower keeps the room up to date, the clock estimates shared time,
-//! the cache fetches songs, and the player plays from these three. The parts depend only on the values that the others publish,
-//! so if one of them stalls, the others continue with what they have.
+//! It starts five parts and passes state between them. The follower keeps the room up to date, the clock estimates shared time,
+//! the cache fetches songs, another part fetches live sound, and the player plays from these four. The parts depend only on the
+//! values that the others publish, so if one of them stalls, the others continue with what they have.
 //!
 //! It accesses the machine only through its dialer's [`World`](jam_world::World), and waits for no thread until it is stopped. So
 //! it also runs in a single thread and in simulated time.
@@ -18,6 +18,7 @@
 pub(crate) mod bridge_link;
 pub mod clock;
 pub mod follow;
+mod live;
 pub mod plays;
 pub(crate) mod positions;
 pub(crate) mod reaction;
@@ -36,6 +37,7 @@ use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::ids::{RoomCode, device_label};
+use jam_proto::level::FeatureLevel;
 use jam_proto::quality::Quality;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
@@ -45,15 +47,17 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::audio::{
-    ClockView, Player, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus, SongSource,
+    ClockView, Player, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus, SongSource, StreamKey,
 };
 use crate::error::Failure;
 use crate::listener::clock::{Clock, ClockConfig, Commits};
 use crate::listener::follow::{FollowConfig, Followed, Follower, Way};
+use crate::listener::live::{LiveFetcher, RoomRelays};
 use crate::listener::wanted::wanted_tracks;
 use crate::net::connection::Dialer;
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::{News, Reporter};
+use crate::print::live::LiveDetails;
 use crate::songs::cache::SongCache;
 use crate::songs::disk::DiskCache;
 use crate::songs::plan::WantedTrack;
@@ -100,6 +104,8 @@ pub struct Listener {
     sounding: Arc<AtomicBool>,
     report: watch::Sender<Option<wire::ListenerReport>>,
     wanted: watch::Sender<Vec<WantedTrack>>,
+    live: Arc<LiveFetcher<RoomRelays>>,
+    wanted_live: watch::Sender<Option<StreamKey>>,
     news: mpsc::Receiver<News>,
     following: Fuse<BoxFuture<'static, Failure>>,
     tasks: JoinSet<()>,
@@ -198,7 +204,12 @@ impl Listener {
         let start_player = if waits { Player::start_or_wait } else { Player::start };
         let player = start_player(&world, config.player, inputs)
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
+        let relays =
+            RoomRelays { nodes: nodes.clone(), view: view.clone(), room: config.room.clone() };
+        let live = Arc::new(LiveFetcher::new(relays, player.live_chunks().clone()));
+        let (wanted_live, wants_live) = watch::channel(None);
         let mut tasks = JoinSet::new();
+        tasks.spawn(live.clone().run(wants_live));
         tasks.spawn(songs.clone().run(wants));
         tasks.spawn(nodes.clone().keep_login_current());
         Ok(Self {
@@ -215,6 +226,8 @@ impl Listener {
             sounding,
             report,
             wanted,
+            live,
+            wanted_live,
             news,
             following: follower.run().boxed().fuse(),
             tasks,
@@ -272,13 +285,16 @@ impl Listener {
             // Without a clock the room's own last instant is the best guess at what will be needed first.
             self.update_wanted(room, now.unwrap_or_else(|| room.last_effective()));
         }
+        let stream = live::wanted(room.as_deref(), clock.as_deref());
+        self.wanted_live.send_if_modified(|old| std::mem::replace(old, stream) != stream);
         let report = self.own_report(&status, clock.as_deref());
         self.report.send_replace(match &self.relay {
             Some(relay) => relay.adapt(report),
             None => Some(report),
         });
         let current = room.as_deref().zip(status.entry).and_then(|(room, entry)| room.entry(entry));
-        let song_here = current.is_some_and(|entry| self.has_sound(&entry, status.frame));
+        let song_here = live::is_here(stream, &status)
+            || current.is_some_and(|entry| self.has_sound(&entry, status.frame));
         let followed = self.followed.load().as_deref().copied();
         ListenerSnapshot { room, followed, clock, now, raw_ns, status, song_here }
     }
@@ -286,6 +302,12 @@ impl Listener {
     /// Whether at least one second of an entry's song, from `frame` on, is on this machine.
     pub fn has_sound(&self, entry: &Entry, frame: u64) -> bool {
         self.songs.has(&entry.track, frame, frame + u64::from(entry.sample_rate))
+    }
+
+    /// What the chunks tell of the live sound that was wanted at the last [`Listener::look`].
+    pub(crate) fn live_details(&self) -> LiveDetails {
+        let stream = *self.wanted_live.borrow();
+        stream.map(|key| self.live.details(key)).unwrap_or_default()
     }
 
     /// The player, for example to change its volume.
@@ -350,6 +372,8 @@ impl Listener {
             wanted_kbps: self.songs.wanted_kbps(status.quality),
             // The clock adds it when it sends the report.
             played_on_ns: None,
+            level: FeatureLevel::CURRENT.0,
+            is_page: false,
         }
     }
 

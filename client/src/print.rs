@@ -4,6 +4,7 @@ pub(crate) mod colour;
 pub(crate) mod dates;
 pub(crate) mod episodes;
 pub mod fields;
+pub(crate) mod live;
 pub(crate) mod log;
 pub(crate) mod lyrics;
 pub(crate) mod output;

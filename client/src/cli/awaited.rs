@@ -47,6 +47,7 @@ impl Awaited {
             | EventKind::Voted { .. }
             | EventKind::VoteWithdrawn { .. }
             | EventKind::Jumped { .. }
+            | EventKind::LiveChanged { .. }
             | EventKind::EpochBumped { .. } => Self::Player,
             EventKind::Enqueued { .. }
             | EventKind::Removed { .. }

@@ -13,6 +13,8 @@ use futures_util::future::OptionFuture;
 use jam_bridge::{Bridge, Input, State, Status};
 use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::live::DELAY_MS_MIN;
+use jam_proto::room::Room;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -24,7 +26,9 @@ use crate::error::Failure;
 use crate::join::expelled;
 use crate::join::signals::EndSignals;
 use crate::listener::bridge_link::{BridgeLink, explain};
-use crate::listener::{Listener, ListenerConfig, Relay};
+use crate::listener::{Listener, ListenerConfig, ListenerSnapshot, Relay};
+use crate::print::live::ShownLive;
+use crate::print::output::Output;
 use crate::print::text;
 use crate::songs::disk::DiskCache;
 
@@ -78,7 +82,7 @@ pub(super) async fn serve(
     let mut link = BridgeLink::new(&listener, bridge.clone(), &instance, flags.only_me);
     let (refusal, refusals) = watch::channel(None);
     let ended = tokio::select! {
-        failure = follow(&mut listener, &bridge, &user, ahead_ns) => Err(failure),
+        failure = follow(&mut listener, &bridge, &user, ahead_ns, options.output()) => Err(failure),
         never = link.run(refusal) => match never {},
         never = events::print(options, &room, &bridge, refusals) => match never {},
         () = stop => Ok(()),
@@ -135,16 +139,27 @@ fn player(input: Input, ahead_ns: i64, normalizes: bool) -> PlayerConfig {
 }
 
 /// Follows the room until it ends for the user.
-async fn follow(listener: &mut Listener, bridge: &Bridge, user: &Author, ahead_ns: i64) -> Failure {
+async fn follow(
+    listener: &mut Listener,
+    bridge: &Bridge,
+    user: &Author,
+    ahead_ns: i64,
+    output: Output,
+) -> Failure {
     let (status, mut shown) = (bridge.status(), None);
+    let mut checked = None;
     loop {
         listener.relay = Some(Relay { ahead_ns, audience: audience(&status.borrow()) });
         let look = listener.look();
-        let entry = look.room.zip(look.status.entry).and_then(|(room, id)| room.entry(id));
-        let title = entry.map(|entry| match entry.artist.as_str() {
-            "" => entry.title.clone(),
-            artist => format!("{artist} - {}", entry.title),
-        });
+        let live = look.room.as_deref().and_then(Room::current_live);
+        if let Some(live) = live.filter(|live| checked != Some(live.stream)) {
+            checked = Some(live.stream);
+            if let Some(advice) = delay_advice(live.delay_ms, ahead_ns) {
+                // Output that is blocked must not hold up the music.
+                drop(tokio::task::spawn_blocking(move || output.warn(&advice)));
+            }
+        }
+        let title = title(listener, &look);
         if title != shown {
             bridge.set_title(title.as_deref().unwrap_or_default());
             shown = title;
@@ -157,6 +172,29 @@ async fn follow(listener: &mut Listener, bridge: &Bridge, user: &Author, ahead_n
             return failure;
         }
     }
+}
+
+/// What speakers show.
+fn title(listener: &Listener, look: &ListenerSnapshot) -> Option<String> {
+    let room = look.room.as_deref()?;
+    if let Some(live) = ShownLive::of(room, &listener.live_details()) {
+        return Some(live.title);
+    }
+    let entry = room.entry(look.status.entry?)?;
+    Some(match entry.artist.as_str() {
+        "" => entry.title.clone(),
+        artist => format!("{artist} - {}", entry.title),
+    })
+}
+
+/// What to do if live sound with this delay comes too late for a bridge that is `ahead_ns` ahead of the room.
+fn delay_advice(delay_ms: u32, ahead_ns: i64) -> Option<String> {
+    let needed_ms = ahead_ns / 1_000_000 + i64::from(DELAY_MS_MIN);
+    (i64::from(delay_ms) < needed_ms).then(|| {
+        format!(
+            "the live sound may have gaps on this bridge, which needs a delay of {needed_ms} ms; start it with a longer --delay, or lower --buffer-ms"
+        )
+    })
 }
 
 /// How the room's list of listeners describes the bridge; `None` while no device receives sound.

@@ -1,6 +1,7 @@
 //! Commands that change a room by one edit. They look at the room first, so that they can name the current
 //! song: if the room has moved on by the time that they take effect, nothing happens and the user hears why.
 
+mod current;
 mod order;
 mod rules;
 
@@ -10,11 +11,12 @@ use jam_proto::command::{Command, Rejection};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::ids::{EntryId, Revision, RoomCode, check_room_name};
-use jam_proto::time::SharedTime;
+use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1::OrderPage;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
+use self::current::{live_named, pause, play};
 use super::View;
 use super::order::{read, show};
 use crate::cli::target::Target;
@@ -105,13 +107,18 @@ impl<'a> Editor<'a> {
 
     /// `jam toggle`
     pub(super) async fn toggle(&mut self) -> Result<(), Failure> {
-        let toggle = |view: &View| if view.current().playing { pause(view) } else { play(view) };
+        let toggle = |view: &View| if view.room.is_sounding() { pause(view) } else { play(view) };
         self.edit("toggle", "paused or played", toggle).await
     }
 
     /// `jam seek`
     pub(super) async fn seek(&mut self, to: SeekTo) -> Result<(), Failure> {
         let seek = |view: &View| {
+            if let Some(live) = view.room.current_live() {
+                // The room says why it refuses.
+                let command = Command::Seek { entry: live.stream, position: Flicks::ZERO };
+                return Edit::new(command, "moved to the position");
+            }
             let current = view.current();
             let entry = current.entry.ok_or_else(|| nothing_current(view, "seek in"))?;
             let position = to.from(current.position, entry.length());
@@ -130,6 +137,10 @@ impl<'a> Editor<'a> {
         let user = self.options.user()?;
         let awaited = self.awaited().await;
         let skip = |view: &View| {
+            if let Some(live) = live_named(view, entry) {
+                let done = format!("skipped {}", text::clean(&live.name));
+                return Edit::new(Command::Skip { entry: live.stream }, done);
+            }
             let shown = meant_by_skip(&view.room, &user, view.now());
             let id = match entry {
                 Some(id) => id,
@@ -332,24 +343,6 @@ fn follower(view: &View, entry: EntryId, moved: EntryId) -> Result<Option<EntryI
     let mut rest = queue.iter().map(|entry| entry.id).skip_while(|id| *id != entry);
     rest.next().ok_or(Rejection::EntryUnknown(entry))?;
     Ok(rest.find(|id| *id != moved))
-}
-
-fn play(view: &View) -> Result<Edit, Failure> {
-    let heard = view.current().entry;
-    let done = match &heard {
-        Some(entry) => format!("playing {}", text::entry_song(entry)),
-        None => "nothing is queued; the first song that is added starts at once".to_owned(),
-    };
-    Edit::new(Command::Play { entry: heard.map(|entry| entry.id) }, done)
-}
-
-fn pause(view: &View) -> Result<Edit, Failure> {
-    let heard = view.current().entry;
-    let done = match &heard {
-        Some(entry) => format!("paused {}", text::entry_song(entry)),
-        None => format!("paused; nothing is queued in '{}'", text::clean(view.room.name())),
-    };
-    Edit::new(Command::Pause { entry: heard.map(|entry| entry.id) }, done)
 }
 
 /// The session of a command line that is about a room.

@@ -31,6 +31,7 @@ pub(super) async fn queue(
     if args.format.is_none() {
         listing.order = read::queued(options, &mut listing.target, &listing.view).await;
     }
+    listing.tell_live();
     listing.show_queue();
     if !output.is_json() && args.format.is_none() && (listing.order.is_none() || options.verbose) {
         let cursors = room::read(&mut listing.target).await.unwrap_or_default().cursors;
@@ -46,6 +47,7 @@ pub(super) async fn all(
     output: Output,
 ) -> Result<(), Failure> {
     let mut listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
+    listing.tell_live();
     let Some(order) = read::until(options, &mut listing.target, |_| false).await? else {
         listing.show_queue();
         room::warn_of_unqueued(&mut listing.target, output).await;
@@ -105,6 +107,13 @@ impl<'a> Listing<'a> {
         let view = View::asked_at(&mut target, look).await?;
         tell_age(output, look.stale, view.reply.stale_ms);
         Ok(Self { target, view, order: None, is_stale: look.stale, format, output })
+    }
+
+    fn tell_live(&self) {
+        if let Some(live) = self.view.room.current_live() {
+            let name = text::clean(&live.name);
+            self.output.remark(&format!("the queue goes on after the live sound, {name}"));
+        }
     }
 
     fn show_queue(&self) {

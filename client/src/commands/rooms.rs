@@ -1,5 +1,7 @@
 //! Making rooms and looking at them.
 
+mod live;
+
 use std::cmp::Reverse;
 
 use jam_proto::error_code::ErrorCode;
@@ -21,6 +23,7 @@ use crate::error::Failure;
 use crate::net::session::Session;
 use crate::print::colour;
 use crate::print::fields::{StatusField, repeat_name};
+use crate::print::live::LiveDetails;
 use crate::print::output::Output;
 use crate::print::speakers::one_each;
 use crate::print::text;
@@ -161,13 +164,16 @@ pub(super) async fn status(
     let (view, is_stale) = (View::asked_at(&mut target, &args.look).await?, args.look.stale);
     let stale_ms = view.reply.stale_ms;
     tell_age(output, is_stale, stale_ms);
+    let details = live::details(&mut target, &view).await;
     match &args.format {
-        Some(format) => output.line(format.fill(|field| status_field(&view, field))),
+        Some(format) => output.line(format.fill(|field| {
+            live::field(&view, &details, field).unwrap_or_else(|| status_field(&view, field))
+        })),
         None => {
             let order = read::queued(options, &mut target, &view).await;
             output.show(
-                || with_age(status_json(&view, order.as_ref()), is_stale, stale_ms),
-                || colour::lines(&status_text(&view, order.as_ref()), true),
+                || with_age(status_json(&view, order.as_ref(), &details), is_stale, stale_ms),
+                || colour::lines(&status_text(&view, order.as_ref(), &details), true),
             );
         }
     }
@@ -191,7 +197,7 @@ fn status_field(view: &View, field: StatusField) -> String {
     }
 }
 
-fn status_json(view: &View, order: Option<&wire::OrderPage>) -> Value {
+fn status_json(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetails) -> Value {
     let sounding = view.current();
     let entry = sounding.entry.as_ref();
     let remarks = Remarks::of(view, order);
@@ -230,6 +236,7 @@ fn status_json(view: &View, order: Option<&wire::OrderPage>) -> Value {
         status["upcoming"] =
             json!({"request": order.requests, "list": order.from_list, "pick": order.picks});
     }
+    live::put_into(&mut status, view, details);
     status
 }
 
@@ -258,30 +265,13 @@ fn why_silent(view: &View, order: Option<&wire::OrderPage>) -> Option<String> {
         .or_else(|| text::silence(sounding.playing, sounding.entry.is_some(), view.room.stopped()))
 }
 
-fn status_text(view: &View, order: Option<&wire::OrderPage>) -> String {
+fn status_text(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetails) -> String {
     let sounding = view.current();
     let mut out = format!("{}  {}\n", text::clean(view.room.name()), view.room.code());
     let remarks = Remarks::of(view, order);
     out += &text::expiry_line(view.reply.expires_in_secs);
-    match (&sounding.entry, why_silent(view, order)) {
-        (Some(entry), why) => {
-            let mark = if sounding.playing { "▶" } else { "⏸" };
-            let (at, length) = (text::clock(sounding.position), text::clock(entry.length()));
-            out += &format!(
-                "{mark} {}  {at} / {length}  {}\n",
-                text::entry_song(entry),
-                remarks.origin(remarks.row(entry.id), &entry.added_by)
-            );
-            let remark = remarks.text(entry.id);
-            if !remark.is_empty() {
-                out += &format!("  {remark}\n");
-            }
-            if let Some(why) = why {
-                out += &format!("  silent: {why}\n");
-            }
-        }
-        (None, why) => out += &format!("  silent: {}\n", why.unwrap_or_default()),
-    }
+    out += &live::current_lines(view, details).unwrap_or_else(|| current_lines(view, order));
+    out += &live::interrupted_line(view).unwrap_or_default();
     if let Some(repeated) = text::repeated(view.room.repeat()) {
         out += &format!("  {repeated}\n");
     }
@@ -311,6 +301,33 @@ fn status_text(view: &View, order: Option<&wire::OrderPage>) -> String {
     }
     if view.reply.unlisted > 0 {
         out += &format!("\n  and {}", text::count(view.reply.unlisted as usize, "more device"));
+    }
+    out
+}
+
+/// The current song, and why it is silent.
+fn current_lines(view: &View, order: Option<&wire::OrderPage>) -> String {
+    let sounding = view.current();
+    let remarks = Remarks::of(view, order);
+    let mut out = String::new();
+    match (&sounding.entry, why_silent(view, order)) {
+        (Some(entry), why) => {
+            let mark = if sounding.playing { "▶" } else { "⏸" };
+            let (at, length) = (text::clock(sounding.position), text::clock(entry.length()));
+            out += &format!(
+                "{mark} {}  {at} / {length}  {}\n",
+                text::entry_song(entry),
+                remarks.origin(remarks.row(entry.id), &entry.added_by)
+            );
+            let remark = remarks.text(entry.id);
+            if !remark.is_empty() {
+                out += &format!("  {remark}\n");
+            }
+            if let Some(why) = why {
+                out += &format!("  silent: {why}\n");
+            }
+        }
+        (None, why) => out += &format!("  silent: {}\n", why.unwrap_or_default()),
     }
     out
 }

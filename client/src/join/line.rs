@@ -16,6 +16,7 @@ use super::{followed, keys};
 use crate::audio::{PlayerState, PlayerStatus};
 use crate::listener::follow::Followed;
 use crate::net::news::Unheard;
+use crate::print::live::{LiveDetails, ShownLive, what_follows};
 use crate::print::speakers::one_each;
 use crate::print::text;
 
@@ -50,6 +51,7 @@ pub(super) struct LineView<'a> {
     pub status: &'a PlayerStatus,
     /// All of the current song is on this machine.
     pub song_here: bool,
+    pub live: &'a LiveDetails,
     pub here: &'a [wire::Listener],
     /// How many more people listen.
     pub unlisted: usize,
@@ -65,11 +67,11 @@ impl LineView<'_> {
         let mut lines = match (self.room, self.now) {
             (None, _) => vec!["joining: waiting for the room".to_owned()],
             (Some(_), None) => vec!["waiting for the leader's clock".to_owned()],
-            (Some(room), Some(now)) => {
+            (Some(room), Some(now)) => self.live_sound(room, now).unwrap_or_else(|| {
                 let mut lines = self.sounding(room, now, width);
                 lines.push(next(self.order, room, now, width));
                 lines
-            }
+            }),
         };
         lines.push(self.state(width));
         let long = |line: String| text::wrap(&line, width);
@@ -86,6 +88,19 @@ impl LineView<'_> {
             lines.extend(long(format!("! {}", text::clean(trouble))));
         }
         lines.into_iter().map(|line| text::fit(&line, width)).collect()
+    }
+
+    /// The live sound and the song that waits for it, if there is live sound.
+    fn live_sound(&self, room: &Room, now: SharedTime) -> Option<Vec<String>> {
+        let shown = ShownLive::of(room, self.live)?;
+        let mut lines = vec![format!("{} {}  {}", shown.mark(), shown.song(), shown.origin)];
+        lines.extend(
+            shown
+                .silence_here(self.status.state == PlayerState::Playing)
+                .map(|why| format!("  {why}")),
+        );
+        lines.push(format!("  {}", what_follows(room, now)));
+        Some(lines)
     }
 
     /// The current song and how far it is, or why nothing sounds.

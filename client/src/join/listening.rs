@@ -133,6 +133,11 @@ impl Listening {
             News::Happened(Event { kind: EventKind::Removed { entry }, .. }) => {
                 self.heard_room.as_deref().filter(|room| room.entry(*entry).is_some())
             }
+            // The last vote ends live sound.
+            News::Happened(Event { kind: EventKind::Voted { entry, .. }, .. }) => {
+                let has_it = |room: &&Room| room.live().is_some_and(|live| live.stream == *entry);
+                self.heard_room.as_deref().filter(has_it)
+            }
             _ => None,
         };
         let lines = self.notices.of(news, earlier.or(room.as_deref()));
@@ -183,6 +188,12 @@ impl Listening {
         self.summary.look(&look.status, look.clock.as_ref().map(|view| view.bound_ns));
         let mut lines = self.due_lines(look.raw_ns);
         lines.extend(self.notices.of_status(&look.status, look.song_here, look.room.as_deref()));
+        let details = self.listener.live_details();
+        lines.extend(self.notices.of_live(
+            look.room.as_deref(),
+            details,
+            &self.here.borrow().listeners,
+        ));
         lines.extend(self.order.window.as_ref().and_then(|it| self.removals.news(&it.head)));
         lines.extend(self.notices.overdue(look.raw_ns));
         (look, lines)

@@ -1,6 +1,7 @@
 //! What happens, in words or as JSON lines.
 
 mod events;
+mod live;
 mod status;
 
 use jam_proto::event::EventKind;
@@ -15,6 +16,7 @@ use super::outage::{NEWS_AFTER_NS, Outage};
 use super::unheard::unheard;
 use crate::audio::PlayerState;
 use crate::net::news::News;
+use crate::print::live::LiveDetails;
 use crate::print::text;
 
 /// Turns news into lines, and notices by itself what comes about without a message.
@@ -43,6 +45,11 @@ pub(super) struct Notices {
     /// These two hold until the player first leaves its pause.
     omits_pause: bool,
     omits_play: bool,
+    /// The id of the last live sound. The player's status may still name it after its end.
+    stream: Option<EntryId>,
+    /// What was told of the live sound.
+    live: LiveDetails,
+    upgrade_advice: Option<String>,
     /// The last song was called.
     pub requests_closed: bool,
 }
@@ -67,6 +74,9 @@ impl Notices {
             coarse: false,
             omits_pause: false,
             omits_play: false,
+            stream: None,
+            live: LiveDetails::default(),
+            upgrade_advice: None,
             requests_closed: false,
         }
     }

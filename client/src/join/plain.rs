@@ -14,7 +14,7 @@ use super::screen::{self, Screen};
 use super::sync::Sync;
 use crate::cli::JoinArgs;
 use crate::error::Failure;
-use crate::listener::reaction::meant_by_skip;
+use crate::listener::reaction::id_meant_by_skip;
 use crate::print::output::Output;
 
 /// How often the line is drawn.
@@ -106,6 +106,7 @@ impl<'a> Plain<'a> {
             self.screen.tell(line.to_string());
         }
         if is_live {
+            let details = listening.listener.live_details();
             let here = listening.here.borrow();
             let line = LineView {
                 room: look.room.as_deref(),
@@ -118,6 +119,7 @@ impl<'a> Plain<'a> {
                 with_keys: self.with_keys,
                 status: &look.status,
                 song_here: look.song_here,
+                live: &details,
                 here: &here.listeners,
                 unlisted: here.unlisted,
                 volume: listening.device.volume().percent,
@@ -137,9 +139,8 @@ impl<'a> Plain<'a> {
                 let look = listening.listener.look();
                 let seen = Seen::of(&look);
                 let meant = look.room.zip(look.now);
-                let meant =
-                    meant.and_then(|(room, now)| meant_by_skip(&room, &listening.user, now));
-                let skips = meant.map(|entry| entry.id);
+                let skips =
+                    meant.and_then(|(room, now)| id_meant_by_skip(&room, &listening.user, now));
                 self.controls.press(Pressed { key, skips, seen });
             }
             Key::Louder => volume.raise(),

@@ -222,6 +222,7 @@ impl<'a> Tui<'a> {
             self.hear(&news, listening)?;
         }
         self.model.see(listening.listener.look());
+        self.model.live_details = listening.listener.live_details();
         self.model.notices.awaits_order = listening.order.is_starting;
         self.model.see_order(listening.order.window.as_ref());
         self.model.speakers.exchange(&mut listening.device);

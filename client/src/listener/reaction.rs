@@ -4,6 +4,7 @@
 //! that time, so the key press was meant for the previous song. Thus two people who skip the same song cause only one skip.
 
 use jam_proto::event::Entry;
+use jam_proto::ids::EntryId;
 use jam_proto::room::{Action, Room};
 use jam_proto::time::{Flicks, SharedTime};
 
@@ -21,12 +22,20 @@ pub fn meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<Entry> 
     }
 }
 
+/// What `user` means by a skip at `now`: the live sound, or else the song of [`meant_by_skip`].
+pub fn id_meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<EntryId> {
+    match room.current_live() {
+        Some(live) => Some(live.stream),
+        None => meant_by_skip(room, user, now).map(|entry| entry.id),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
     use jam_proto::event::{Event, EventKind, Song};
-    use jam_proto::ids::{EntryId, Revision, RoomCode, TrackId};
+    use jam_proto::ids::{Revision, RoomCode, TrackId};
     use jam_proto::loudness::Gain;
 
     use super::*;

@@ -11,6 +11,7 @@ use jam_proto::rules::{Access, MemberChange, Setting};
 use jam_proto::wire::v1::SubmitReply;
 use serde_json::Value;
 
+use super::current::live_named;
 use super::{Edit, Editor, edit_json, nothing_current, song_of};
 use crate::commands::View;
 use crate::error::Failure;
@@ -34,6 +35,10 @@ impl Editor<'_> {
         entry: Option<EntryId>,
     ) -> Result<(), Failure> {
         let vote = |view: &View| {
+            if let Some(live) = live_named(view, entry) {
+                let done = format!("voted to skip {}", text::clean(&live.name));
+                return Edit::new(Command::Vote { entry: live.stream, present: 0 }, done);
+            }
             let entry = entry
                 .or_else(|| Some(view.current().entry?.id))
                 .ok_or_else(|| nothing_current(view, "vote on"))?;
@@ -45,7 +50,9 @@ impl Editor<'_> {
         if let Ok(view) = View::of(&mut self.target).await
             && view.room.revision().0 == settled.reply.revision
         {
-            let votes = view.room.at(view.settled()).entry.map(|entry| view.room.votes(entry.id));
+            let song = view.room.at(view.settled()).entry.map(|entry| entry.id);
+            let current = view.room.current_live().map(|live| live.stream).or(song);
+            let votes = current.map(|id| view.room.votes(id));
             let is_skipped = view.room.last_action().is_some_and(|last| {
                 last.what == Action::Skipped && last.at.0 == settled.reply.effective_at
             });

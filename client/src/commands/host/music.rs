@@ -147,7 +147,9 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
     let order = read::head(&party.user, &mut target).await?;
     let has_more =
         |it: &wire::OrderPage| it.list.is_some() || it.current.is_some() || it.requests > 0;
-    if view.current().entry.is_none() && !order.as_ref().is_some_and(has_more) {
+    // Starting the library would end a station.
+    let is_live = view.room.live().is_some();
+    if !is_live && view.current().entry.is_none() && !order.as_ref().is_some_and(has_more) {
         if !is_open {
             let text =
                 "The last song has been played. `jam last-song --cancel` continues the party.";
@@ -179,7 +181,7 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
             }
         }
         target.cluster.extend(party.user.deadline);
-    } else if view.current().playing {
+    } else if view.room.is_sounding() {
         return Ok(true);
     } else if is_paused_by_hand(&view) && !party.folder.state().resumes {
         remark(&party.user, "paused; `jam play` starts the music").await;

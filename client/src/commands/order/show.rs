@@ -104,9 +104,10 @@ impl<'a> Shown<'a> {
         object
     }
 
-    /// The playing time until a row begins.
+    /// The playing time until a row begins. Live sound has no known end.
     fn wait_ms(&self, row: &OrderRow) -> Option<u64> {
-        Some(self.left_ms? + row.after_ms?)
+        let left_ms = self.left_ms.filter(|_| self.view.room.current_live().is_none());
+        Some(left_ms? + row.after_ms?)
     }
 
     fn mark(&self, section: &str) -> char {
@@ -183,6 +184,7 @@ pub async fn tell_wait(
         _ => format!("after {}", text::count(ahead, "more song")),
     };
     let wait = match Shown::new(&view, &order).wait_ms(&order.rows[ahead]) {
+        _ if view.room.current_live().is_some() => ", after the live sound".to_owned(),
         _ if !view.current().playing => "; the room is paused".to_owned(),
         Some(ms) => format!(", in {}", text::clock(Flicks::from_millis(ms as i64))),
         None => String::new(),

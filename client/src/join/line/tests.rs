@@ -78,6 +78,7 @@ fn lines_among(
         with_keys: false,
         status,
         song_here: false,
+        live: &LiveDetails::default(),
         here: &here,
         unlisted: 0,
         volume: 80,
@@ -88,6 +89,17 @@ fn lines_among(
 
 fn two_songs() -> Room {
     room(&[enqueued(2, 1, "First"), enqueued(3, 2, "Second"), event(4, EventKind::Played)])
+}
+
+#[test]
+fn live_sound_takes_the_place_of_the_song() {
+    let mut room = two_songs();
+    crate::print::live::tests::start_station(&mut room);
+    let shown = lines(Some(&room), 20, &playing(), 80);
+    assert_eq!(shown[0], "▶ Radio One  live, started by bob");
+    assert_eq!(shown[1], "  after the live sound: The Band — First");
+    let waiting = lines(Some(&room), 20, &PlayerStatus::default(), 80);
+    assert_eq!(waiting[1], "  waiting for the live sound");
 }
 
 fn playing() -> PlayerStatus {

@@ -2,12 +2,13 @@
 
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::EntryId;
+use jam_proto::live::Hold;
 use jam_proto::room::Room;
 use jam_proto::rules::MemberChange;
 use jam_proto::time::Flicks;
 use serde_json::{Value, json};
 
-use crate::print::text;
+use crate::print::{live, text};
 
 /// A room that is set back by more has been through an outage.
 const OUTAGE_MIN: Flicks = Flicks::from_secs(3);
@@ -16,6 +17,9 @@ const OUTAGE_MIN: Flicks = Flicks::from_secs(3);
 pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
     let who = if event.by.is_empty() { "the cluster".to_owned() } else { text::clean(&event.by) };
     let song = |id: &EntryId| {
+        if let Some(live) = room.and_then(Room::live).filter(|live| live.stream == *id) {
+            return text::clean(&live.name);
+        }
         let entry = room.and_then(|room| room.entry(*id));
         entry.as_ref().map_or_else(|| format!("entry {id}"), text::entry_song)
     };
@@ -49,6 +53,9 @@ pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
         }
         EventKind::VoteWithdrawn { entry } => {
             format!("{who} withdrew the vote to skip {}", song(entry))
+        }
+        EventKind::LiveChanged { change, live, problem } => {
+            live::changed(&who, *change, live, problem)
         }
         EventKind::OrderChanged => "the order of the songs changed".to_owned(),
         EventKind::Noted { entry, text } => format!("{who} {}", text::noted(&song(entry), text)),
@@ -94,6 +101,7 @@ pub(crate) fn event_json(event: &Event) -> Value {
         EventKind::Configured(_) => ("configured", None),
         EventKind::MemberChanged { .. } => ("member_changed", None),
         EventKind::Closed => ("closed", None),
+        EventKind::LiveChanged { live, .. } => ("live_changed", Some(live.stream)),
         EventKind::OrderChanged => ("order_changed", None),
         EventKind::VoteWithdrawn { entry } => ("vote_withdrawn", Some(*entry)),
     };
@@ -129,6 +137,13 @@ fn details(kind: &EventKind) -> Vec<(&'static str, Value)> {
             ("person", json!(person.name())),
             ("person_id", json!(text::id(person))),
             ("change", json!(change.as_str())),
+        ],
+        EventKind::LiveChanged { change, live, problem } => vec![
+            ("change", json!(change.as_str())),
+            ("kind", json!(live.kind.as_str())),
+            ("name", json!(live.name)),
+            ("hold", json!(live.hold.map(Hold::as_str))),
+            ("problem", json!((!problem.is_empty()).then_some(problem))),
         ],
         _ => Vec::new(),
     }

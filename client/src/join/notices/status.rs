@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::Notices;
 use crate::audio::{PlayerState, PlayerStatus};
+use crate::print::live::WAITING;
 use crate::print::text;
 
 /// Looks (a few a second) between two lines about underruns.
@@ -44,11 +45,19 @@ impl Notices {
             PlayerState::Starved if song_here => PlayerState::Playing,
             state => state,
         };
+        let live = room.and_then(Room::live);
+        self.stream = live.map(|live| live.stream).or(self.stream);
         if state == self.state && status.entry == self.entry {
             return None;
         }
         let song = status.entry.and_then(|entry| room.and_then(|room| room.entry(entry)));
-        let song_text = song.as_ref().map_or_else(|| "a song".to_owned(), text::entry_song);
+        let is_live = status.entry.is_some() && status.entry == self.stream;
+        let live_name = live.filter(|_| is_live).map(|live| &live.name);
+        let song_text = match (live_name, &song) {
+            (Some(name), _) => text::clean(name),
+            (None, Some(song)) => text::entry_song(song),
+            (None, None) => "a song".to_owned(),
+        };
         self.state = state;
         self.entry = status.entry;
         if !matches!(state, PlayerState::Joining | PlayerState::Paused) {
@@ -58,6 +67,8 @@ impl Notices {
         let words = match state {
             PlayerState::Joining => return None,
             PlayerState::Paused if self.omits_pause => return None,
+            _ if is_live && live_name.is_none() => return None,
+            PlayerState::Starved if is_live => WAITING.to_owned(),
             PlayerState::Playing => format!("playing {song_text}"),
             PlayerState::Paused => "paused".to_owned(),
             PlayerState::Starved => {
@@ -70,7 +81,7 @@ impl Notices {
             "event": "state",
             "state": state.as_str(),
             "entry": status.entry.map(|entry| entry.0),
-            "title": song.as_ref().map(|song| &song.title),
+            "title": live_name.or(song.as_ref().map(|song| &song.title)),
             "artist": song.as_ref().map(|song| &song.artist),
         });
         Some(self.say(value, words))

@@ -17,6 +17,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::action::Control;
 use crate::cli::SeekTo;
+use crate::print::live::ShownLive;
 
 /// Requests that wait. More are dropped.
 const WAITING_MAX: usize = 16;
@@ -24,7 +25,9 @@ const WAITING_MAX: usize = 16;
 /// What the desktop is told.
 #[derive(Clone, Default, PartialEq)]
 pub(super) struct Playing {
+    /// `None` during live sound.
     pub entry: Option<Entry>,
+    pub live: Option<ShownLive>,
     pub cover: Option<PathBuf>,
     /// Who added the song, or which list it is from. `None`: that is not known yet.
     pub origin: Option<String>,

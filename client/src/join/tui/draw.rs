@@ -41,7 +41,9 @@ pub(super) fn draw(model: &Model, cells: &mut Buffer) -> (Option<Position>, Vec<
         (View::Health, _) => health::draw(&mut canvas, model, area),
         (View::Library, _) => library::draw(&mut canvas, model, area),
         (_, None) => canvas.text(area, "joining: waiting for the room", model.theme.muted),
-        (View::Now, _) if model.lyrics.is_enlarged => lyrics::draw(&mut canvas, model, area),
+        (View::Now, _) if model.lyrics.is_enlarged && model.live().is_none() => {
+            lyrics::draw(&mut canvas, model, area)
+        }
         (View::Now, Some(room)) => now::draw(&mut canvas, model, room, area),
         (View::Queue, Some(room)) => match model.order.shown() {
             Some(window) => order::draw(&mut canvas, model, room, window, area),

@@ -50,6 +50,7 @@ use crate::join::sync::Sync;
 use crate::join::volume::Volume;
 use crate::listener::ListenerSnapshot;
 use crate::net::news::{News, Unheard};
+use crate::print::live::{LiveDetails, ShownLive};
 use crate::print::text;
 
 /// What the model wants done.
@@ -105,6 +106,7 @@ pub(super) struct Model {
     pub keymap: Keymap,
     pub theme: Theme,
     pub look: ListenerSnapshot,
+    pub live_details: LiveDetails,
     pub here: Vec<wire::Listener>,
     /// How many more people listen.
     pub unlisted: usize,
@@ -161,6 +163,7 @@ impl Model {
             keymap,
             theme,
             look,
+            live_details: LiveDetails::default(),
             here: Vec::new(),
             unlisted: 0,
             unheard: None,
@@ -269,6 +272,16 @@ impl Model {
         self.room().map_or(silent, |room| room.at(self.at()))
     }
 
+    /// The live sound that takes the place of the current song.
+    pub fn live(&self) -> Option<ShownLive> {
+        ShownLive::of(self.room()?, &self.live_details)
+    }
+
+    /// Whether the room plays its queue or live sound.
+    pub fn is_playing(&self) -> bool {
+        self.room().is_some_and(Room::is_sounding)
+    }
+
     /// Those of the current song, once they have come.
     pub fn details(&self) -> Option<&Details> {
         let track = self.sounding().entry?.track;
@@ -294,9 +307,10 @@ impl Model {
 
     /// For the terminal's window.
     pub fn title(&self) -> String {
-        let Sounding { entry, playing, .. } = self.sounding();
-        let mark = if playing { "▶" } else { "⏸" };
-        let song = entry.map(|entry| format!("{mark} {} · ", text::entry_song(&entry)));
+        let mark = if self.is_playing() { "▶" } else { "⏸" };
+        let song = self.sounding().entry.as_ref().map(text::entry_song);
+        let song = self.live().map(|live| live.song()).or(song);
+        let song = song.map(|song| format!("{mark} {song} · "));
         let room = self.room().map(|room| format!("{} · ", text::clean(room.name())));
         format!("{}{}jam", song.unwrap_or_default(), room.unwrap_or_default())
     }

@@ -2,6 +2,7 @@
 
 mod edits;
 mod habits;
+mod live;
 mod order;
 mod undo;
 mod views;

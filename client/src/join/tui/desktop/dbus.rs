@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::path::Path;
 
+use jam_proto::ids::EntryId;
 use jam_proto::time::Flicks;
 use mpris_server::zbus::{self, Connection, Variant};
 use mpris_server::{Metadata, PlaybackStatus, Player, Time, TrackId};
@@ -12,6 +13,7 @@ use tokio::time::Instant;
 
 use super::{Control, Playing, Request};
 use crate::cli::SeekTo;
+use crate::print::live::ShownLive;
 use crate::print::text;
 
 /// Widgets count on by themselves. They are told of a position that is further than this from their count: µs.
@@ -96,10 +98,11 @@ async fn update(player: &Player, now: &Playing, told_at: Instant) -> zbus::Resul
     let (counted_us, position) = (player.position().as_micros() + passed_us, time(now.position));
     player.set_position(position);
     player.set_metadata(metadata(now)).await?;
-    let status = match (&now.entry, now.is_playing) {
-        (None, _) => PlaybackStatus::Stopped,
-        (Some(_), true) => PlaybackStatus::Playing,
-        (Some(_), false) => PlaybackStatus::Paused,
+    let has_sound = now.entry.is_some() || now.live.is_some();
+    let status = match (has_sound, now.is_playing) {
+        (false, _) => PlaybackStatus::Stopped,
+        (true, true) => PlaybackStatus::Playing,
+        (true, false) => PlaybackStatus::Paused,
     };
     player.set_playback_status(status).await?;
     player.set_volume(f64::from(now.volume_percent) / 100.0).await?;
@@ -107,7 +110,7 @@ async fn update(player: &Player, now: &Playing, told_at: Instant) -> zbus::Resul
     player.set_can_go_next(now.may_skip).await?;
     player.set_can_go_previous(now.may_go_back).await?;
     // GNOME hides a player that can't play, and guests should see the song too.
-    player.set_can_play(now.may_pause || now.entry.is_some()).await?;
+    player.set_can_play(now.may_pause || has_sound).await?;
     player.set_can_pause(now.may_pause).await?;
     player.set_can_seek(now.may_seek).await?;
     if (position.as_micros() - counted_us).abs() > JUMP_US {
@@ -117,11 +120,14 @@ async fn update(player: &Player, now: &Playing, told_at: Instant) -> zbus::Resul
 }
 
 fn metadata(now: &Playing) -> Metadata {
+    if let Some(live) = &now.live {
+        return live_metadata(live);
+    }
     let Some(entry) = &now.entry else {
         return Metadata::builder().trackid(TrackId::NO_TRACK).build();
     };
-    let id = TrackId::try_from(format!("/jam/entry/{}", entry.id)).expect("digits fit into a path");
-    let mut metadata = Metadata::builder().trackid(id).length(time(entry.length())).build();
+    let mut metadata =
+        Metadata::builder().trackid(track_id(entry.id)).length(time(entry.length())).build();
     let tag = |tag: &str| Some(text::clean(tag)).filter(|tag| !tag.is_empty());
     metadata.set_title(tag(&entry.title));
     metadata.set_artist(tag(&entry.artist).map(|artist| [artist]));
@@ -130,20 +136,39 @@ fn metadata(now: &Playing) -> Metadata {
     metadata
 }
 
+/// It has no length, so widgets show no progress.
+fn live_metadata(live: &ShownLive) -> Metadata {
+    let mut metadata = Metadata::builder().trackid(track_id(live.stream)).build();
+    metadata.set_title(Some(live.title.clone()));
+    metadata.set_artist((!live.name.is_empty()).then(|| [live.name.clone()]));
+    metadata
+}
+
+fn track_id(id: EntryId) -> TrackId {
+    TrackId::try_from(format!("/jam/entry/{id}")).expect("digits fit into a path")
+}
+
 /// Shows each song that begins, in the place of the notification before.
 async fn notify(mut told: watch::Receiver<Playing>) -> zbus::Result<()> {
     let bus = Connection::session().await?;
-    let (mut shown, mut replaced) = (None, 0_u32);
+    let mut shown = (None, None);
+    let mut replaced = 0_u32;
     loop {
-        let id = |now: &Playing| now.entry.as_ref().map(|entry| entry.id);
+        // A stream's songs differ only in their titles.
+        let id = |now: &Playing| {
+            let live = now.live.as_ref().map(|live| live.title.clone());
+            (now.entry.as_ref().map(|entry| entry.id), live)
+        };
         let begun =
             told.wait_for(|now| now.is_playing && now.origin.is_some() && id(now) != shown).await;
         let Ok(now) = begun.map(|now| now.clone()) else { return Ok(()) };
         shown = id(&now);
-        let Some(entry) = now.entry else { continue };
+        let song = now.entry.as_ref().map(text::entry_song);
+        let Some(summary) = song.or_else(|| now.live.as_ref().map(ShownLive::song)) else {
+            continue;
+        };
         // The body may be read as markup.
         let body = now.origin.unwrap_or_default().replace('&', "&amp;").replace('<', "&lt;");
-        let summary = text::entry_song(&entry);
         let (actions, hints) = (Vec::<&str>::new(), HashMap::<&str, Variant>::new());
         let fields = ("Jam", replaced, "audio-x-generic", summary, body, actions, hints, -1_i32);
         let path = "/org/freedesktop/Notifications";

@@ -98,7 +98,7 @@ fn status(canvas: &mut Canvas, model: &Model, mut row: Rect) {
     let sync = model.sync().in_words().unwrap_or_else(|| no_clock.to_owned());
     canvas.right(&mut row, &format!(" {}", joined([sync, volume])), canvas.theme.muted);
     let undo = model.can_undo().then_some((Action::Undo, "undo"));
-    let toggle = if model.sounding().playing { "pause" } else { "play" };
+    let toggle = if model.is_playing() { "pause" } else { "play" };
     let mut hints = hints(model).to_vec();
     for hint in &mut hints {
         match hint.0 {
@@ -185,9 +185,14 @@ fn hints(model: &Model) -> &'static [(Action, &'static str)] {
 }
 
 fn player(canvas: &mut Canvas, model: &Model, mut row: Rect) {
-    let Sounding { entry, position, playing, .. } = model.sounding();
-    let mark = canvas.left(&mut row, if playing { "▶ " } else { "⏸ " }, canvas.theme.accent);
+    let Sounding { entry, position, .. } = model.sounding();
+    let mark =
+        canvas.left(&mut row, if model.is_playing() { "▶ " } else { "⏸ " }, canvas.theme.accent);
     canvas.target(mark, Target::Button(Action::Control(Control::Toggle)));
+    if let Some(live) = model.live() {
+        canvas.right(&mut row, " live", canvas.theme.accent);
+        return canvas.text(row, &live.song(), Style::new().bold());
+    }
     let Some(entry) = entry else { return canvas.text(row, "nothing", canvas.theme.muted) };
     let repeat = match model.room().map(|room| room.repeat()) {
         Some(Repeat::All) => " ↻all",

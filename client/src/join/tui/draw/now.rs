@@ -11,6 +11,7 @@ use super::cover;
 use super::table::{Column, Table};
 use crate::audio::PlayerState;
 use crate::join::tui::model::{Model, Target};
+use crate::print::live::{ShownLive, upgrade_advice, what_follows};
 use crate::print::{episodes, text};
 
 /// The least size of a view that has a cover, and space between its parts.
@@ -32,8 +33,13 @@ const HERE: [Column; 3] =
     [Column::shares("", 1), Column::fixed("", 8), Column::fixed("", 11).right()];
 
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Rect) {
-    let sounding = model.sounding();
     let is_roomy = area.width >= WITH_COVER.0 && area.height >= WITH_COVER.1;
+    if let Some(live) = model.live() {
+        live_sound(canvas, model, room, &live, &mut area);
+        take_top(&mut area, u16::from(is_roomy));
+        return lists(canvas, model, room, area);
+    }
+    let sounding = model.sounding();
     let pixels = model.details().and_then(|details| details.cover.as_deref()).filter(|_| is_roomy);
     let rows = match pixels {
         Some(_) => (area.height * 2 / 5).clamp(SONG_ROWS, COVER_ROWS_MAX),
@@ -71,6 +77,24 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
         take_left(&mut area, GAP);
     }
     lists(canvas, model, room, area);
+}
+
+/// Takes its rows off the top.
+fn live_sound(canvas: &mut Canvas, model: &Model, room: &Room, live: &ShownLive, area: &mut Rect) {
+    let theme = model.theme;
+    let votes = room.votes(live.stream);
+    let tally = format!("{} to skip", text::tally(votes.voters.len(), votes.needed));
+    let warnings = [
+        live.silence_here(model.look.status.state == PlayerState::Playing),
+        (!votes.voters.is_empty()).then_some(tally),
+        upgrade_advice(&model.here),
+    ];
+    canvas.line(area, &live.title, theme.accent.bold());
+    canvas.line(area, &joined([live.name.clone(), live.origin.clone()]), Style::new());
+    for warning in warnings.into_iter().flatten() {
+        canvas.paragraph(area, &warning, theme.warning);
+    }
+    canvas.line(area, &what_follows(room, model.at()), theme.muted);
 }
 
 /// Who is listening, for a view that is too narrow for their list.

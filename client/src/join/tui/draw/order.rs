@@ -115,8 +115,10 @@ fn cells(model: &Model, window: &OrderWindow, at: usize, row: &OrderRow) -> ([St
     };
     let is_marked = model.order.marked.contains_key(&row.row);
     let upvotes = format!("{}{}", if row.upvoted { '▲' } else { '△' }, row.upvotes);
+    // Live sound has no known end.
+    let after_ms = row.after_ms.filter(|_| model.room().and_then(Room::current_live).is_none());
     let starts_in =
-        row.after_ms.map(|ms| text::clock(Flicks(current_left(model, window).0 + millis(ms).0)));
+        after_ms.map(|ms| text::clock(Flicks(current_left(model, window).0 + millis(ms).0)));
     let cells = [
         format!("{}{state}", if is_marked { '●' } else { ' ' }),
         if row.entry == 0 { text::clean(&row.row) } else { row.entry.to_string() },
@@ -158,6 +160,7 @@ fn summary(model: &Model, window: &OrderWindow) -> String {
     let parts = [
         (!order.query().is_empty()).then_some(search),
         (!order.marked.is_empty()).then(|| format!("{} marked", order.marked.len())),
+        model.live().map(|_| "after the live sound".to_owned()),
         Some(text::count(window.len(), "song")),
         undo_hint(model),
         model.is_shuffled().then(|| "shuffle on".to_owned()),

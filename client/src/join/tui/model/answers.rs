@@ -57,6 +57,10 @@ impl Model {
     /// What an edit does, such as `removing Slow Tide`.
     pub fn doing(&self, command: &Command) -> String {
         let song = |id| {
+            let live = self.look.room.as_ref().and_then(|room| room.live());
+            if let Some(live) = live.filter(|live| live.stream == id) {
+                return text::clean(&live.name);
+            }
             let entry = self.look.room.as_ref().and_then(|room| room.entry(id));
             entry.map_or_else(|| "a song".to_owned(), |entry| text::entry_song(&entry))
         };

@@ -17,7 +17,7 @@ use crate::join::tui::order::changes::{Call, Change};
 use crate::join::tui::order::song_name;
 use crate::join::tui::rights::{self, ANOTHERS};
 use crate::join::volume::Volume;
-use crate::listener::reaction::meant_by_skip;
+use crate::listener::reaction::id_meant_by_skip;
 
 const DRY: &str = "no song is current; add one first";
 
@@ -36,7 +36,9 @@ impl Model {
 
     /// What the desktop is told.
     pub fn playing(&self) -> Playing {
-        let Sounding { entry, position, playing, .. } = self.sounding();
+        let Sounding { entry, position, .. } = self.sounding();
+        let live = self.live();
+        let entry = entry.filter(|_| live.is_none());
         let id = entry.as_ref().map(|entry| entry.id);
         let may = |command| {
             self.room()
@@ -44,22 +46,23 @@ impl Model {
         };
         Playing {
             cover: self.details().and_then(|it| Some(it.cover_file.as_ref()?.0.clone())),
-            origin: self.origin(),
-            is_playing: playing,
+            origin: live.as_ref().map(|live| live.origin.clone()).or_else(|| self.origin()),
+            is_playing: self.is_playing(),
             is_shuffled: self.is_shuffled(),
-            position,
+            position: if live.is_some() { Flicks::ZERO } else { position },
             volume_percent: if self.volume.is_muted { 0 } else { self.volume.percent },
-            may_skip: id.is_some_and(|entry| may(Command::Skip { entry })),
+            may_skip: self.skippable().is_some_and(|entry| may(Command::Skip { entry })),
             may_go_back: may(Command::Back { entry: id }),
             may_pause: may(Command::Pause { entry: id }),
             may_seek: id.is_some() && may(Command::Seek { entry: ANOTHERS, position }),
             entry,
+            live,
         }
     }
 
     pub(super) fn control(&mut self, control: Control) {
         match control {
-            Control::Toggle => self.set_playing(!self.sounding().playing),
+            Control::Toggle => self.set_playing(!self.is_playing()),
             Control::Skip => self.skip(),
             Control::Back => self.go_back(),
             Control::Vote => match self.meant() {
@@ -89,6 +92,12 @@ impl Model {
     }
 
     pub(super) fn seek(&mut self, to: SeekTo) {
+        if let Some(live) = self.live() {
+            // The room says why it refuses.
+            let seek = Command::Seek { entry: live.stream, position: Flicks::ZERO };
+            self.submit(vec![Edit::new(seek)]);
+            return;
+        }
         let Sounding { entry: Some(current), position, .. } = self.sounding() else {
             return self.tell(Tone::Refused, DRY);
         };
@@ -103,7 +112,7 @@ impl Model {
     fn set_playing(&mut self, plays: bool) {
         let entry = self.current();
         match plays {
-            _ if plays == self.sounding().playing => {}
+            _ if plays == self.is_playing() => {}
             true => self.submit_with_undo(Command::Play { entry }, Command::Pause { entry }),
             false => self.submit_with_undo(Command::Pause { entry }, Command::Play { entry }),
         }
@@ -118,6 +127,11 @@ impl Model {
             let vote = self.keymap.hint(Action::Control(Control::Vote), "votes to skip");
             let parts = [why].into_iter().chain(vote.filter(|_| may_vote));
             return self.tell(Tone::Refused, parts.collect::<Vec<_>>().join("; "));
+        }
+        if self.live().is_some() {
+            // Only its sender can start it again.
+            self.submit(vec![Edit::new(skip)]);
+            return;
         }
         let next = self.queue.entries().get(1).map(|next| next.id);
         self.submit_with_undo(skip, Command::Back { entry: next });
@@ -140,7 +154,12 @@ impl Model {
         self.sounding().entry.map(|entry| entry.id)
     }
 
+    /// What a skip or a vote is about: the live sound, or else the current song.
+    pub(super) fn skippable(&self) -> Option<EntryId> {
+        self.live().map(|live| live.stream).or_else(|| self.current())
+    }
+
     fn meant(&self) -> Option<EntryId> {
-        Some(meant_by_skip(self.room()?, &self.user, self.at())?.id)
+        id_meant_by_skip(self.room()?, &self.user, self.at())
     }
 }

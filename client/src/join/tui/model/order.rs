@@ -79,8 +79,8 @@ impl Model {
     }
 
     pub fn has_voted(&self) -> bool {
-        let current = self.room().zip(self.sounding().entry);
-        current.is_some_and(|(room, entry)| room.votes(entry.id).voters.contains(&self.user))
+        let current = self.room().zip(self.skippable());
+        current.is_some_and(|(room, id)| room.votes(id).voters.contains(&self.user))
     }
 
     /// Whether Enter plays the open list of the Library view, rather than add one song.

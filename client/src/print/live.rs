@@ -1,0 +1,197 @@
+//! Live sound in words, the same in every display.
+
+use std::collections::BTreeSet;
+
+use jam_proto::ids::EntryId;
+use jam_proto::live::{self, Change, Hold, Kind, Live};
+use jam_proto::room::Room;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::v1 as wire;
+
+use super::text;
+
+pub(crate) const WAITING: &str = "waiting for the live sound";
+/// Of the people who must upgrade. More are counted.
+const NAMES_MAX: usize = 5;
+
+/// What is known of live sound outside the log. Both texts come from its sender, and may be empty.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct LiveDetails {
+    /// The song that the stream names at the moment.
+    pub title: String,
+    /// Why the sender has no sound.
+    pub problem: String,
+}
+
+/// The live sound that takes the place of a room's current song. Its texts are fit for a terminal.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ShownLive {
+    pub stream: EntryId,
+    /// The stream's title, or else its name.
+    pub title: String,
+    /// Its name, unless that is the title.
+    pub name: String,
+    /// Who started it.
+    pub origin: String,
+    pub is_playing: bool,
+    /// Why it is silent for everybody, if that is known.
+    pub silence: Option<String>,
+}
+
+impl ShownLive {
+    pub fn of(room: &Room, details: &LiveDetails) -> Option<Self> {
+        let live = room.current_live()?;
+        let is_playing = live.hold.is_none();
+        let mut name = text::clean(&live.name);
+        let mut title = text::clean(&details.title);
+        if title.is_empty() || title == name {
+            title = std::mem::take(&mut name);
+        }
+        let problem = Some(text::clean(&details.problem)).filter(|it| !it.is_empty());
+        let silence = match room.stopped() {
+            _ if is_playing => problem,
+            None => Some("paused".to_owned()),
+            stopped => text::silence(false, true, stopped),
+        };
+        let origin = format!("live, started by {}", text::clean(&live.by));
+        Some(Self { stream: live.stream, title, name, origin, is_playing, silence })
+    }
+
+    /// Such as `Radio One — Slow Tide`.
+    pub fn song(&self) -> String {
+        text::song(&self.title, &self.name)
+    }
+
+    /// The same for one player, which `sounds` or not.
+    pub fn silence_here(&self, sounds: bool) -> Option<String> {
+        self.silence.clone().or_else(|| (!sounds).then(|| WAITING.to_owned()))
+    }
+
+    pub fn mark(&self) -> &'static str {
+        if self.is_playing { "▶" } else { "⏸" }
+    }
+}
+
+/// The song that waits for the live sound.
+pub(crate) fn what_follows(room: &Room, now: SharedTime) -> String {
+    let waiting = room.current_at(now).entry;
+    let song = waiting.as_ref().map_or_else(|| "nothing yet".to_owned(), text::entry_song);
+    format!("after the live sound: {song}")
+}
+
+/// Who cannot hear live sound, each once.
+pub(crate) fn outdated(listeners: &[wire::Listener]) -> Vec<&str> {
+    let outdated = listeners.iter().filter(|listener| live::must_upgrade(listener));
+    let names: BTreeSet<&str> = outdated.map(|listener| listener.user.as_str()).collect();
+    names.into_iter().collect()
+}
+
+/// A sentence about those who cannot hear live sound, if there are any.
+pub(crate) fn upgrade_advice(listeners: &[wire::Listener]) -> Option<String> {
+    let all = outdated(listeners);
+    let names: Vec<String> = all.iter().take(NAMES_MAX).map(|name| text::clean(name)).collect();
+    let more = match all.len() - names.len() {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    let advice = format!("{}{more} must upgrade Jam to hear live sound", names.join(", "));
+    (!all.is_empty()).then_some(advice)
+}
+
+/// What happened to live sound. `who` caused it.
+pub(crate) fn changed(who: &str, change: Change, live: &Live, problem: &str) -> String {
+    let name = text::clean(&live.name);
+    match (change, live.hold) {
+        (Change::Started, _) if live.kind == Kind::Station => {
+            format!("{who} started the station {name}")
+        }
+        (Change::Started, _) => format!("{who} started live sound: {name}"),
+        (Change::Held, Some(Hold::Idle)) => format!("paused {name}: nobody was listening"),
+        (Change::Held, Some(Hold::Interrupted)) => format!("{name} goes on after the requests"),
+        (Change::Held, _) => format!("{who} paused {name}"),
+        (Change::Resumed, _) => format!("{name} goes on"),
+        (Change::SongDeferred, _) => format!("the song that {who} chose plays after {name}"),
+        (Change::Ended, _) => format!("{who} ended {name}"),
+        (Change::Skipped, _) => format!("{who} skipped {name}"),
+        (Change::SenderGone, _) => format!("{name} has ended, because its sender is gone"),
+        (Change::Failed, _) => format!("{name} can't be played: {}", text::clean(problem)),
+        _ => format!("{who} changed {name}"),
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use std::sync::Arc;
+
+    use jam_proto::event::{Event, EventKind};
+    use jam_proto::ids::{Revision, RoomCode};
+    use jam_proto::level::FeatureLevel;
+
+    use super::*;
+
+    pub(crate) const STREAM: EntryId = EntryId(50);
+
+    /// Bob starts the station Radio One in `room`. Returns the event.
+    pub(crate) fn start_station(room: &mut Room) -> Event {
+        let at = room.last_effective();
+        let live = wire::LiveSound {
+            stream: STREAM.0,
+            kind: "station".into(),
+            name: "Radio One".into(),
+            by: "bob".into(),
+            delay_ms: 8_000,
+            from: at.0,
+            ..wire::LiveSound::default()
+        };
+        let live = Arc::new(Live::from_wire(&live).expect("valid live sound"));
+        let kind = EventKind::LiveChanged { change: Change::Started, live, problem: String::new() };
+        let revision = Revision(room.revision().0 + 1);
+        let event = Event { revision, stamp: at, effective_at: at, by: "bob".into(), kind };
+        room.fold(&event).expect("it is the next one");
+        event
+    }
+
+    pub(crate) fn empty_room() -> Room {
+        let kind = EventKind::Created { code: RoomCode::from_random(7), name: "Attic".into() };
+        let at = SharedTime(0);
+        let by = "bob".into();
+        let created = Event { revision: Revision(1), stamp: at, effective_at: at, by, kind };
+        Room::begin(&created).expect("it begins a room")
+    }
+
+    #[test]
+    fn a_streams_texts_stay_text() {
+        let mut room = empty_room();
+        assert_eq!(ShownLive::of(&room, &LiveDetails::default()), None);
+        start_station(&mut room);
+        let shown = |title: &str, problem: &str| {
+            let details = LiveDetails { title: title.into(), problem: problem.into() };
+            ShownLive::of(&room, &details).expect("it is live")
+        };
+        assert_eq!(shown("", "").song(), "Radio One");
+        assert_eq!(shown("Radio One", "").song(), "Radio One");
+        assert_eq!(shown("Tide\u{1b}[2J\u{202e}", "").song(), "Radio One — Tide [2J");
+        assert_eq!(shown("", "").silence, None);
+        assert_eq!(shown("", "it is\ndown").silence.as_deref(), Some("it is down"));
+    }
+
+    #[test]
+    fn only_those_with_an_older_player_must_upgrade() {
+        let listener = |user: &str, level, state: &str| wire::Listener {
+            user: user.into(),
+            level,
+            state: state.into(),
+            ..wire::Listener::default()
+        };
+        let all = [
+            listener("ann", FeatureLevel::CURRENT.0, "playing"),
+            listener("dan", 0, "remote"),
+            listener("cy", 0, "paused"),
+            listener("bob", 0, "paused"),
+            listener("cy", 0, "paused"),
+        ];
+        assert_eq!(upgrade_advice(&all[..2]), None);
+        let advice = upgrade_advice(&all);
+        assert_eq!(advice.as_deref(), Some("bob, cy must upgrade Jam to hear live sound"));
+    }
+}
