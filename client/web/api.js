@@ -14,6 +14,7 @@
  * @property {number} sample_rate
  * @property {number} gain_mb Hundredths of a decibel.
  * @property {number[]} renditions Kilobits a second of each Opus rendition, from low to high.
+ * @property {boolean} [isLive] The page has made it, for live sound.
  */
 
 /**
@@ -40,6 +41,18 @@
  */
 
 /**
+ * @typedef {object} Live Sound that a room plays in place of its queue.
+ * @property {number} stream Skips and votes name it as their entry.
+ * @property {'pipe' | 'capture' | 'station'} kind
+ * @property {string} name
+ * @property {Person} by
+ * @property {number} delay_ms
+ * @property {number} from_ns
+ * @property {number | null} until_ns
+ * @property {'paused' | 'idle' | 'interrupted' | null} hold
+ */
+
+/**
  * @typedef {object} RoomState
  * @property {number} revision
  * @property {number | null} stamp_ns
@@ -56,10 +69,12 @@
  * @property {Action | null} stopped
  * @property {boolean} [requests_closed] The last song was called. An older node does not say.
  * @property {number | null} [recap_unix]
+ * @property {Live | null} [live] An older node sends none.
+ * @property {{name: string, problem: string, at_ns: number} | null} [live_failure] The last live sound that ended by itself.
  */
 
 /** @typedef {{person: Person, role: string, may: string[]}} You */
-/** @typedef {{user: string, device: string, state: string, bound_ns: number | null}} Listener */
+/** @typedef {{user: string, device: string, state: string, bound_ns: number | null, must_upgrade?: boolean}} Listener */
 /** @typedef {{total: number, people?: number, listeners: Listener[]}} Here */
 /** @typedef {import('./wire.js').Command} Command */
 

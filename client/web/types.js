@@ -60,6 +60,7 @@
 /**
  * @typedef {object} Deck What the player controls.
  * @property {Row | null} song
+ * @property {Row | null} [live] Live sound. There is no song meanwhile.
  * @property {string} key Changes with the song.
  * @property {boolean} isPlaying
  * @property {boolean} isShared Other people hear it too.

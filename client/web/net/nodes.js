@@ -146,8 +146,8 @@ export class Nodes {
   }
 
   /** Rejects with a failure, or with the signal's reason. @param {string} path @param {AbortSignal} [signal] */
-  async get(path, signal) {
-    return this.#ask(this.origin, path, { signal }, SILENCE_TIMEOUT_MS);
+  async get(path, signal, origin = this.origin) {
+    return this.#ask(origin, path, { signal }, SILENCE_TIMEOUT_MS);
   }
 
   /**

@@ -50,7 +50,7 @@ export class Room extends EventTarget {
   /**
    * @param {import('./nodes.js').Nodes} nodes
    * @param {{room: string, user: string}} hello
-   * @param {(spans: import('../api.js').Span[], stampNs: number | null) => void} follow Hears of a change before anything is drawn.
+   * @param {(spans: import('../api.js').Span[], stampNs: number | null, live: import('../api.js').Live | null) => void} follow Hears of a change before anything is drawn.
    */
   constructor(nodes, hello, follow) {
     super();
@@ -160,7 +160,7 @@ export class Room extends EventTarget {
       case 'room':
         // Another node may be behind the one that was lost.
         if (message.revision < (this.state?.revision ?? 0)) return;
-        this.#follow(message.spans, this.#isFresh || message.revision === this.state?.revision ? null : message.stamp_ns);
+        this.#follow(message.spans, this.#isFresh || message.revision === this.state?.revision ? null : message.stamp_ns, message.live ?? null);
         [this.state, this.#isFresh] = [message, false];
         break;
       case 'you':

@@ -31,6 +31,11 @@ export class Clock {
     this.resolutionNs = resolutionNs;
   }
 
+  /** The clock epoch of `map`. */
+  get epoch() {
+    return this.#epoch;
+  }
+
   /**
    * Takes a burst of probes, unless the node knows the time less well than this page does.
    * @param {import('./filter.js').Probe[]} burst

@@ -47,14 +47,14 @@ export class Decoding {
   spare;
 
   /**
-   * @param {Uint8Array} bytes
+   * @param {Uint8Array | Packet[]} bytes Or the packets in them.
    * @param {Segment} segment
    * @param {number} from The first of the song's frames that is wanted.
    * @param {(succeeds: boolean) => void} tell Called when the first 250 ms are there, at the end, and on a failure.
    * @param {Scratch} memory Where the samples go.
    */
   constructor(bytes, segment, from, tell, memory = new Scratch()) {
-    const all = packetsOf(bytes, segment.first_frame - segment.preroll_frames);
+    const all = Array.isArray(bytes) ? bytes : packetsOf(bytes, segment.first_frame - segment.preroll_frames);
     const packets = from > segment.first_frame ? all.filter((packet) => packet.end > from - PREROLL_FRAMES) : all;
     this.from = from;
     /** The song's frame at which `channels` begin. */

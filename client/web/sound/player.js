@@ -3,6 +3,7 @@
 import { CLICK_SPANS, clicks } from './clicks.js';
 import { sharedAt } from './filter.js';
 import { Gate } from './gate.js';
+import { LiveSound, withLive } from './live.js';
 import { Output } from './output.js';
 import { contextTakesCommands, keepAwake, onInterruption, release, route } from './phone.js';
 import { Scheduler } from './scheduler.js';
@@ -10,6 +11,7 @@ import { Songs } from './songs.js';
 import { interruptedNs, lengthOf, positionAt, sounding, spanAt } from './timeline.js';
 
 /** @import {Span} from '../api.js' */
+/** @typedef {import('../api.js').Live & {room: string}} RoomLive */
 
 /** In the background, the end of each buffer brings a turn as well. */
 const TURN_MS = { visible: 50, hidden: 300 };
@@ -30,6 +32,8 @@ const SLEEP_MS = 1_000;
 const BLOCKED_MS = 1_000;
 /** What a suspended output is given to start again. Not measured on a phone. */
 const RESUME_NS = 200e6;
+/** The feature level that this player knows. Those below 17 are told to upgrade for live sound. */
+const LEVEL = 17;
 
 const localNs = () => performance.now() * 1e6;
 
@@ -38,8 +42,17 @@ export class Player {
   playedOnNs = 0;
   /** Null while this device is a remote only. @type {{output: Output, scheduler: Scheduler} | null} */
   #sound = null;
-  /** @type {Span[]} */
+  /** What sounds, live or not. @type {Span[]} */
   #spans = [];
+  /** As the node sent them, without live sound. @type {Span[]} */
+  #songSpans = [];
+  /** @type {RoomLive | null} */
+  #live = null;
+  #liveSound;
+  /** The start of the last span of live sound that was heard. @type {number | null} */
+  #liveHeardNs = null;
+  /** @type {import('./scheduler.js').Source} */
+  #source = { read: (song, fromNs, toNs) => (song.isLive ? this.#liveSound.read(fromNs, toNs) : this.#songs.read(song, fromNs, toNs)) };
   #clock;
   #songs;
   #timer = 0;
@@ -76,6 +89,7 @@ export class Player {
   constructor(clock, nodes) {
     this.#clock = clock;
     this.#songs = new Songs(nodes, () => this.turn());
+    this.#liveSound = new LiveSound(nodes, () => this.nowNs(), () => this.turn());
     document.addEventListener('visibilitychange', () => {
       if (!document.hidden && !this.isSuspended) this.#sound?.output.resume();
     });
@@ -122,10 +136,20 @@ export class Player {
     this.turn();
   }
 
-  /** @param {Span[]} spans @param {number | null} stampNs Of the change that brought them, if one did just now. */
-  follow(spans, stampNs) {
-    [this.#spans, this.#stampNs, this.#plannedMs] = [spans, this.state === 'joining' ? null : stampNs, -Infinity];
+  /** @param {Span[]} spans @param {number | null} stampNs Of the change that brought them, if one did just now. @param {RoomLive | null} live */
+  follow(spans, stampNs, live = null) {
+    this.#songSpans = spans;
+    this.#live = live;
+    this.#spans = withLive(spans, live);
+    this.#stampNs = this.state === 'joining' ? null : stampNs;
+    this.#plannedMs = -Infinity;
     this.turn();
+  }
+
+  /** The title of the live sound that plays here. Undefined if none does. */
+  get liveTitle() {
+    const nowNs = this.nowNs();
+    return nowNs !== null && this.state === 'playing' && this.#isLiveAt(nowNs) ? this.#liveSound.titleAt(nowNs) : undefined;
   }
 
   /** @param {number} gain From 0 to 1. */
@@ -158,6 +182,7 @@ export class Player {
     this.#noticeSleep();
     this.#clock.steer(localNs(), this.state === 'playing');
     this.onTurn();
+    this.#fetchLive();
     const hasMore = this.#play();
     this.#tellHeard();
     const waitMs = this.#sound?.output.stamps.isInDoubt ? DOUBT_TURN_MS : TURN_MS[document.visibilityState];
@@ -185,7 +210,8 @@ export class Player {
       need_ns: need,
       buffer_ms: nowNs === null ? 0 : Math.floor(this.#heldNs(nowNs) / 1e6),
       underruns: this.#underruns,
-      kbps: this.state === 'playing' ? this.#songs.kbps : null,
+      level: LEVEL,
+      kbps: this.state === 'playing' && nowNs !== null && !this.#isLiveAt(nowNs) ? this.#songs.kbps : null,
       receipt: sound ? this.#songs.receipt : '',
     };
   }
@@ -212,11 +238,23 @@ export class Player {
     this.turn();
   }
 
+  /** An interrupted station may resume at any moment. */
+  #fetchLive() {
+    const live = this.#live;
+    const isWanted = live && (!live.hold || live.hold === 'interrupted') && this.#sound && !this.isSuspended && this.#clock.map;
+    this.#liveSound.follow(isWanted ? `/web/live/${live.room}/${live.stream}/${this.#clock.epoch}` : '');
+  }
+
+  /** @param {number} ns */
+  #isLiveAt(ns) {
+    return !!spanAt(this.#spans, ns)?.song?.isLive;
+  }
+
   #tellHeard() {
     const [thenNs, nowNs] = [this.#heardNs, this.state === 'playing' && this.#gain > 0 && !this.clicks ? this.nowNs() : null];
     this.#heardNs = nowNs;
     if (thenNs === null || nowNs === null || nowNs - thenNs > AHEAD_SECS.hidden * 1e9) return;
-    for (const { song, playing, from_ns: fromNs, until_ns: untilNs } of this.#spans) {
+    for (const { song, playing, from_ns: fromNs, until_ns: untilNs } of this.#songSpans) {
       const fromMs = Math.floor(Math.max(fromNs, thenNs, this.gate.fromNs) / 1e6);
       const untilMs = Math.floor(Math.min(untilNs ?? nowNs, nowNs, this.gate.untilNs) / 1e6);
       if (song && playing && fromMs < untilMs) this.onHeard({ entry: song.entry, track: song.track, from_ms: fromMs, until_ms: untilMs });
@@ -242,7 +280,7 @@ export class Player {
     const { output, scheduler } = this.#sound;
     if (nowNs !== null && performance.now() - this.#plannedMs >= PLAN_MS) {
       this.#plannedMs = performance.now();
-      this.#songs.follow(this.#spans, nowNs);
+      this.#songs.follow(this.#songSpans, nowNs);
     }
     if (output.isSuspended) {
       scheduler.silence();
@@ -258,7 +296,7 @@ export class Player {
       this.#setState(isBlocked ? 'blocked' : 'joining', nowNs);
       return false;
     }
-    const [spans, source] = this.clicks ? [CLICK_SPANS, clicks] : [this.#spans, this.#songs];
+    const [spans, source] = this.clicks ? [CLICK_SPANS, clicks] : [this.#spans, this.#source];
     const aheadSecs = Math.min(AHEAD_SECS[document.visibilityState], AHEAD_SECS.visible + AHEAD_GROWTH * output.context.currentTime);
     this.gate.apply(output, line);
     const hasMore = scheduler.turn(spans, source, line, aheadSecs);
@@ -269,7 +307,11 @@ export class Player {
       this.#stampNs = null;
     }
     if (this.#stepsBefore !== null) this.#countInterruption(spans, nowNs);
-    this.#judge(spanAt(spans, line.originNs + earliest * line.stepNs), scheduler.soundsAt(earliest), nowNs);
+    const earliestNs = line.originNs + earliest * line.stepNs;
+    const due = spanAt(spans, earliestNs);
+    // A missing chunk of live sound is scheduled as silence.
+    const isMissing = due?.song?.isLive && this.#liveSound.heldUntil(earliestNs) === earliestNs;
+    this.#judge(due, scheduler.soundsAt(earliest) && !isMissing, nowNs);
     this.#underruns += output.stamps.steps - (this.#stepsBefore ?? output.stamps.steps);
     if (this.state === 'playing' || this.#stepsBefore !== null) this.#stepsBefore = output.stamps.steps;
     return hasMore;
@@ -277,7 +319,10 @@ export class Player {
 
   /** @param {Span | null} due @param {boolean} sounds @param {number} nowNs */
   #judge(due, sounds, nowNs) {
-    const lacking = this.state === 'joining' ? 'joining' : 'starved';
+    if (due?.song?.isLive && sounds) this.#liveHeardNs = due.from_ns;
+    // Live sound begins a delay after its start, which is no dropout.
+    const awaitsLive = due?.song?.isLive && this.#liveHeardNs !== due.from_ns;
+    const lacking = this.state === 'joining' || awaitsLive ? 'joining' : 'starved';
     if (sounding(due)) this.#setState(sounds ? 'playing' : lacking, nowNs);
     else this.#setState(!due ? lacking : due.song ? 'paused' : 'ended', nowNs);
   }
@@ -321,6 +366,7 @@ export class Player {
   #heldNs(nowNs) {
     const span = spanAt(this.#spans, nowNs);
     if (!span?.song) return 0;
+    if (span.song.isLive) return this.#liveSound.heldUntil(nowNs) - nowNs;
     const positionNs = positionAt(span, nowNs);
     return Math.max(0, Math.min(lengthOf(span.song), this.#songs.heldUntil(span.song, positionNs)) - positionNs);
   }

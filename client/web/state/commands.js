@@ -48,8 +48,8 @@ export async function submit(request) {
   }
 }
 
-/** Commands name the song that was seen, so that two who skip at once skip one song. */
-const seenEntry = () => visit.current?.entry ?? 0;
+/** Commands name the song or the live sound that was seen, so that two who skip at once skip one song. */
+const seenEntry = () => visit.live?.stream ?? visit.current?.entry ?? 0;
 
 /** @param {'play' | 'pause' | 'skip' | 'back' | 'vote'} kind */
 export const control = (kind) => command({ kind, entry: seenEntry() });

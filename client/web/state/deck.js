@@ -2,6 +2,7 @@
 
 import { asRow } from './catalog.js';
 import { control, cycleRepeat, seek, toggle } from './commands.js';
+import { liveRow } from './live.js';
 import { visit } from './visit.js';
 
 /** @import {Deck} from '../types.js' */
@@ -10,10 +11,13 @@ import { visit } from './visit.js';
 const room = {
   rate: 1,
   get song() {
-    return visit.current && asRow(visit.current);
+    return visit.current && !visit.live ? asRow(visit.current) : null;
+  },
+  get live() {
+    return liveRow();
   },
   get key() {
-    return visit.current ? `${visit.code} ${visit.current.entry}` : '';
+    return visit.hasSound ? `${visit.code} ${visit.live?.stream ?? visit.current?.entry}` : '';
   },
   get isPlaying() {
     return visit.isPlaying;
@@ -22,7 +26,7 @@ const room = {
     return visit.isJam;
   },
   get positionMs() {
-    return visit.positionMs;
+    return visit.live ? 0 : visit.positionMs;
   },
   get repeat() {
     return visit.state?.repeat ?? 'off';
@@ -30,7 +34,8 @@ const room = {
   get list() {
     return visit.state?.list ?? null;
   },
-  may: (right) => visit.may(right, right === 'skip' ? visit.current : null),
+  may: (right) =>
+    visit.live ? right !== 'seek' && visit.may(right) : visit.may(right, right === 'skip' ? visit.current : null),
   skip: () => control('skip'),
   back: () => control('back'),
   shuffle: async () => (await import('./queue.js')).shuffle(),

@@ -37,7 +37,8 @@ export function startLockScreen() {
   const [isNewSong, isNewText, isNewState, isNewPosition, areNewActions] = Array.from({ length: 5 }, changes);
   let cover = '';
   events.addEventListener('tick', () => {
-    const { song, isPlaying, isShared, positionMs, rate } = deck();
+    const { live, isPlaying, isShared, positionMs, rate } = deck();
+    const song = live ?? deck().song;
     const [isHere, sounds] = [player.state !== 'remote', isPlaying && !!song && !sound.isMuted];
     const title = [song?.title, (!decks.local && visit.state?.name) || 'Jam'].filter(Boolean).join(' · ');
     if (document.title !== title) document.title = title;
@@ -50,7 +51,7 @@ export function startLockScreen() {
     if (!session) return;
     if (isNewSong(song?.id ?? '')) {
       cover = '';
-      if (song)
+      if (song && !live)
         coverUrl(song, 600).then((url) => {
           if (deck().song?.id === song.id) cover = url;
           changed();
@@ -85,7 +86,7 @@ function actions() {
     play: resume,
     pause: pauseForMe,
     nexttrack: deck().may('skip') && (() => deck().skip()),
-    previoustrack: deck().may('back') && (() => deck().back()),
+    previoustrack: deck().may('back') && !deck().live && (() => deck().back()),
     seekto: seeks && (({ seekTime = 0 }) => deck().seek(1000 * seekTime)),
     seekbackward: jumps && (({ seekOffset = JUMP_SECS.back }) => jump(-seekOffset)),
     seekforward: jumps && (({ seekOffset = JUMP_SECS.forward }) => jump(seekOffset)),

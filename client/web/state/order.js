@@ -176,6 +176,7 @@ export async function restorableGroup(id) {
 /** Such as "in about 12 min". Empty if the song is passed over for now. @param {Waiting} row */
 export function waitOf({ at, after_ms: afterMs }) {
   if (afterMs === null) return '';
+  if (visit.live) return 'after the live sound';
   if (!visit.isPlaying || visit.state?.repeat === 'one') return `after ${counted(at + 1, 'song')}`;
   const leftMs = (visit.current?.length_ms ?? 0) - visit.positionMs;
   return `in about ${duration(Math.max(60_000, leftMs + afterMs))}`;

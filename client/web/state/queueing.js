@@ -85,6 +85,7 @@ async function report(failure, say) {
 
 /** What the room's list has to wait for. */
 export function aheadOfList() {
+  if (visit.live) return 'the live sound';
   if (visit.state?.repeat === 'one') return 'this song, which is on repeat';
   const isRequest = (/** @type {{entry: number}} */ { entry }) => !visit.state?.list?.entries.includes(entry);
   return visit.entries.slice(1).some(isRequest) ? 'the requests' : 'this song';
@@ -98,7 +99,7 @@ function announce({ title = 'the list', replaced, revision }, isNow, limit = '',
     toast(`Took back ${title}`);
     if (hasResumed && visit.isPlaying) await control('pause');
   });
-  if (!isNow) toast(`Playing ${title} after ${aheadOfList()}${instead && `,${instead}`}`, undo);
+  if (!isNow || visit.live) toast(`Playing ${title} after ${aheadOfList()}${instead && `,${instead}`}`, undo);
   else if (instead || limit) toast(`Playing ${title}${instead}${limit}`, undo);
 }
 
@@ -230,7 +231,8 @@ async function followWait(say, verb, request) {
   const draw = () => {
     if (life.signal.aborted || !isLoaded) return;
     const isCurrent = visit.current?.entry === last.entry;
-    const when = isCurrent ? `plays ${visit.isPlaying ? 'now' : 'first'}` : found && whenItPlays(found);
+    const start = visit.live ? 'after the live sound' : visit.isPlaying ? 'now' : 'first';
+    const when = isCurrent ? `plays ${start}` : found && whenItPlays(found);
     if (room !== visit.room || !say(when ? `${verb} · ${when}` : '')) tell(say, '');
   };
   const load = async () => {

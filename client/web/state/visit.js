@@ -38,7 +38,9 @@ class Visit {
   open(code, { isWall = false, isResumed = false } = {}) {
     this.#disconnect();
     const hello = { room: code, user: userName() };
-    const room = new Room(nodes, hello, (spans, stampNs) => player.follow(spans, stampNs));
+    const room = new Room(nodes, hello, (spans, stampNs, live) =>
+      player.follow(spans, stampNs, live && { ...live, room: code }),
+    );
     const probes = new Probes(nodes, hello, clock, player, isWall ? null : isPhone ? 'phone' : 'browser');
     [this.room, this.#probes, this.isWall, this.endsQuietly, this.ended] = [room, probes, isWall, false, null];
     this.ready = new Promise((resolve) => {
@@ -89,7 +91,19 @@ class Visit {
 
   /** A command shows at once, though it is heard a moment later. */
   get isPlaying() {
+    if (this.live) return !this.live.hold;
     return this.state?.spans.at(-1)?.playing ?? false;
+  }
+
+  /** The live sound that takes the place of the current song, which waits. A station that requests have interrupted is none. */
+  get live() {
+    const live = this.state?.live;
+    return live && live.hold !== 'interrupted' ? live : null;
+  }
+
+  /** Whether there is something to play. */
+  get hasSound() {
+    return !!(this.live ?? this.current);
   }
 
   /** The head of the queue, the current song first. While no node says that a song has ended, the spans do. */

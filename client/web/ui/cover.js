@@ -9,7 +9,7 @@ import { icon } from './icons.js';
 const PIXELS = { small: 96, medium: 300, large: 600 };
 const SAMPLE_SIDE = 12;
 /** @type {Record<string, import('./dom.js').IconName>} */
-const GLYPHS = { artist: 'artist', podcasts: 'podcast', playlist: 'queue', mix: 'radio' };
+const GLYPHS = { artist: 'artist', podcasts: 'podcast', playlist: 'queue', mix: 'radio', live: 'radio' };
 
 /** @type {WeakMap<Element, () => void>} */
 const loaders = new WeakMap();

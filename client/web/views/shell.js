@@ -4,6 +4,7 @@ import { keep, recall } from '../kept.js';
 import { currentPath } from '../state/address.js';
 import { changed, events, hasAccount, isGuest, nodes, offline, player, rpc, userName, watch } from '../state/app.js';
 import { decks, queuePath } from '../state/deck.js';
+import { liveProblem, upgradeAdvice } from '../state/live.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
 import { links, speakerName } from '../texts.js';
@@ -82,12 +83,12 @@ function header() {
   watch(undefined, () => {
     write(trouble, nodes.proxyProblem || (links[offline.isOn ? 'offline' : visit.trouble] ?? ''));
     const wasListening =
-      player.state === 'remote' && !!recall('listens') && !sound.elsewhere && visit.isPlaying && !!visit.current;
-    const isMissingOut = sound.isInterrupted && !!visit.current;
+      player.state === 'remote' && !!recall('listens') && !sound.elsewhere && visit.isPlaying && visit.hasSound;
+    const isMissingOut = sound.isInterrupted && visit.hasSound;
     listen.hidden =
       !visit.state || !(wasListening || sound.state === 'blocked' || isMissingOut || sound.speaker?.needsTap);
   });
-  notices.append(trouble, splitWarning(), listen);
+  notices.append(trouble, splitWarning(), listen, liveNotice());
   const back = iconButton('left', 'Back', () => history.back());
   watch(undefined, () => {
     back.hidden = !/^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode|people)\/|^\/lyrics/.test(
@@ -95,6 +96,13 @@ function header() {
     );
   });
   return h('header', '', h('div', 'bar', back, roomTitle(), actions), notices);
+}
+
+/** Only a DJ can do something about players that are too old. Others see them under *Who’s here*. */
+function liveNotice() {
+  const notice = h('p', { id: 'live-notice', className: 'notice problem', role: 'status' });
+  watch(undefined, () => write(notice, liveProblem() || (visit.isDj ? upgradeAdvice() : '')));
+  return notice;
 }
 
 /** Says that a recovery has left two clusters with this party. Guests cannot act on it, and may be many. */

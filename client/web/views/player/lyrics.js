@@ -41,6 +41,7 @@ export function lyricsView({ signal }) {
 
 /** @param {AbortSignal} signal */
 export function words(signal) {
+  if (deck().live) return empty('lyrics', 'Live sound has no lyrics', 'They return with the next song.');
   if (!deck().song)
     return empty('lyrics', 'Nothing is playing', 'Lyrics appear here.', link('/search', 'button', 'Find songs'));
   const [{ value: lyrics, failure }, episode] = [currentLyrics(), currentEpisode().value];

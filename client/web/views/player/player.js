@@ -56,10 +56,10 @@ export function playerBar() {
     h('span', { id: 'artist', className: 'quiet', dir: 'auto' }),
   ];
   const about = h('p', 'about quiet');
-  const row = () => deck().song ?? { type: 'song', id: '', title: '' };
+  const row = () => deck().live ?? deck().song ?? { type: 'song', id: '', title: '' };
   const art = live(
     undefined,
-    () => [row().id, isExpanded()],
+    () => [row().id, deck().live?.album, isExpanded()],
     () => cover(deck().isEpisode ? { ...row(), type: 'podcasts' } : row(), isExpanded() ? 'large' : 'small', root),
     h('div', 'art'),
   );
@@ -81,13 +81,15 @@ export function playerBar() {
     slots.side,
   ];
   watch(undefined, () => {
-    const { song: current } = deck();
+    const current = deck().live ?? deck().song;
     root.hidden = !hasDeck();
     root.className = isExpanded() ? 'full' : 'docked';
     write(title, current?.title ?? 'Nothing is playing');
     const mayAdd = visit.may('add') && !visit.state?.requests_closed;
-    write(artist, current ? (current.artist ?? '') : mayAdd ? 'Add a song to begin' : '');
-    const notes = decks.local ? ['On this device'] : [origin(), visit.current?.note, visit.isJam && activity()];
+    write(artist, current ? current.artist || (deck().live ? 'Live' : '') : mayAdd ? 'Add a song to begin' : '');
+    const notes = decks.local
+      ? ['On this device']
+      : [origin(), !visit.live && visit.current?.note, visit.isJam && activity()];
     write(about, notes.filter(Boolean).join(' · '));
   });
   return live(
@@ -106,6 +108,7 @@ function controls() {
       isPlaying,
       isShared,
       !song,
+      !deck().live,
       deck().may('skip'),
       repeat,
       list?.shuffle,
@@ -116,7 +119,8 @@ function controls() {
 
 /** @param {import('../../types.js').Deck} it */
 function buttons(it) {
-  const [{ repeat, list }, disabled] = [it, !it.song];
+  const { repeat, list } = it;
+  const disabled = !it.song && !it.live;
   const plays = it.isPlaying && !disabled;
   const isClosed = !decks.local && !!visit.state?.requests_closed;
   const verb = `${plays ? 'Pause' : 'Play'}${it.isShared ? ' for everybody' : ''}`;
@@ -124,15 +128,16 @@ function buttons(it) {
     it.may('move') &&
       iconButton('shuffle', 'Shuffle', () => attempt(() => it.shuffle()), {
         id: 'shuffle',
-        disabled,
+        disabled: !it.song,
         ariaPressed: list && `${list.shuffle}`,
       }),
-    it.may('back') && iconButton('back', 'Previous song', () => it.back(), { id: 'back', disabled: isClosed }),
+    it.may('back') &&
+      iconButton('back', 'Previous song', () => it.back(), { id: 'back', disabled: isClosed || !!it.live }),
     slots.rewind,
     it.may('pause') && iconButton(plays ? 'pause' : 'play', verb, () => it.toggle(), { id: 'toggle', disabled }),
     slots.forward,
     it.may('skip')
-      ? iconButton('skip', 'Next song', () => it.skip(), { id: 'skip', disabled })
+      ? iconButton('skip', it.live ? 'End the live sound' : 'Next song', () => it.skip(), { id: 'skip', disabled })
       : !disabled && voteButton(),
     it.may('back') &&
       iconButton(repeat === 'one' ? 'repeatOne' : 'repeat', `Repeat: ${repeat}`, () => it.cycleRepeat(), {

@@ -42,11 +42,13 @@ export function timeline(signal) {
   watch(signal, () => {
     const { track = '', length_ms: lengthMs = 0 } = deck().song ?? {};
     const positionMs = isSeeking ? slider.valueAsNumber : deck().positionMs;
-    const share = lengthMs && positionMs / lengthMs;
+    const isLive = !!deck().live;
+    const share = isLive ? 1 : lengthMs && positionMs / lengthMs;
+    position.hidden = isLive;
     write(position, minutes(positionMs));
-    write(length, minutes(lengthMs));
+    write(length, isLive ? 'Live' : minutes(lengthMs));
     [slider.max, slider.value, slider.disabled] = [`${lengthMs}`, `${positionMs}`, !lengthMs || !deck().may('seek')];
-    slider.ariaValueText = `${minutes(positionMs)} of ${minutes(lengthMs)}`;
+    slider.ariaValueText = isLive ? 'Live' : `${minutes(positionMs)} of ${minutes(lengthMs)}`;
     root.style.setProperty('--played', `${(100 * share).toFixed(1)}%`);
     if (canvas.clientWidth === 0) return;
     if (isNewTrack(track)) load(track);

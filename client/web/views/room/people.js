@@ -12,6 +12,8 @@ import { headcount, roomTabs, stepLabel } from './status.js';
 
 /** @import {Person} from '../../api.js' */
 
+const OUTDATED = { state: 'out-of-step', text: 'Must upgrade', title: 'This player is too old for live sound' };
+
 /** @param {import('../../types.js').Context} context */
 export function peopleView({ signal }) {
   let reload = async () => {};
@@ -49,15 +51,15 @@ export function peopleView({ signal }) {
     'view narrow',
     h('h1', 'unseen', 'People'),
     roomTabs('/people'),
-    live(signal, () => visit.room?.here, here),
+    live(signal, () => [visit.room?.here, !visit.live], here),
     members,
   );
 }
 
 function here() {
   const { total = 0, listeners = [] } = visit.room?.here ?? {};
-  const rows = listeners.map(({ user, device, state, bound_ns: boundNs }) => {
-    const label = stepLabel(state, boundNs);
+  const rows = listeners.map(({ user, device, state, bound_ns: boundNs, must_upgrade: isOutdated }) => {
+    const label = isOutdated && visit.live ? OUTDATED : stepLabel(state, boundNs);
     const step = h('span', { className: 'state', title: label.title ?? '' }, label.text);
     step.dataset.state = label.state;
     return h('li', 'row', avatar(user), lines(user, device), step);

@@ -3,13 +3,15 @@
 import { go } from '../../state/address.js';
 import { changed, changes, isGuest, watch } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
+import { command } from '../../state/commands.js';
+import { liveRow } from '../../state/live.js';
 import { showOrder, waitOf, watchOrder } from '../../state/order.js';
 import { clear, endList, shuffle, undoClear } from '../../state/queue.js';
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
 import { HEADINGS_MAX, songCount, withHeadings } from '../../state/sections.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
-import { button, fill, h, iconButton, lines, link, live, write } from '../../ui/dom.js';
+import { button, dotted, fill, h, iconButton, lines, link, live, write } from '../../ui/dom.js';
 import { toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { VirtualList } from '../../ui/list.js';
@@ -59,16 +61,17 @@ export async function queue(signal) {
   ]);
   const none = live(
     signal,
-    () => [upcomingCount() === 0, !visit.current, library()?.autoplay, isClosed()],
+    () => [upcomingCount() === 0, !visit.current, library()?.autoplay, isClosed(), !visit.state?.live],
     () => upcomingCount() === 0 && nothingQueued(!!library()?.autoplay),
   );
   return [
-    live(signal, () => [visit.current, visit.isJam, visit.isPlaying, origin()], nowPlaying),
+    live(signal, () => [visit.current, liveRow(), visit.isJam, visit.isPlaying, origin()], nowPlaying),
     h(
       'section',
       '',
       head,
       list.element,
+      live(signal, () => [visit.state?.live, visit.room?.you], interruptedStation),
       live(
         signal,
         () => [library(), visit.room?.you, order().isWhole, order().radio, isClosed()],
@@ -122,26 +125,52 @@ function nothingQueued(hasAutoplay) {
   return empty(
     'queue',
     'Nothing is queued',
-    visit.current && !hasAutoplay ? stops : 'Songs that are added appear here.',
+    visit.current && !hasAutoplay && !visit.state?.live ? stops : 'Songs that are added appear here.',
   );
 }
 
 function nowPlaying() {
   const { current } = visit;
-  if (!current) return null;
+  const row = liveRow();
+  const state = visit.isPlaying ? 'Now playing' : 'Paused';
+  if (!row) return current && card(asRow(current), state, current.note || origin() || current.album);
+  return [
+    card(row, state, origin()),
+    current &&
+      h(
+        'p',
+        { id: 'after-live', className: 'setting quiet small' },
+        h('span', '', 'After the live sound: ', dotted([current.title, current.artist])),
+      ),
+  ];
+}
+
+/** @param {import('../../types.js').Row} row @param {string} state @param {string} remark */
+function card(row, state, remark) {
   const root = h('div', 'now-card in-queue');
   fill(
     root,
-    cover(asRow(current), 'medium', root),
+    cover(row, 'medium', root),
     h(
       'div',
       'lines',
-      h('span', 'eyebrow', visit.isPlaying ? 'Now playing' : 'Paused'),
-      lines(current.title, current.artist),
-      h('span', 'quiet small wraps', current.note || origin() || current.album),
+      h('span', 'eyebrow', state),
+      lines(row.title, row.artist),
+      h('span', 'quiet small wraps', remark),
     ),
   );
   return root;
+}
+
+function interruptedStation() {
+  const station = visit.state?.live;
+  if (station?.hold !== 'interrupted') return null;
+  return h(
+    'p',
+    'setting quiet small',
+    h('span', '', h('bdi', '', station.name), ' goes on after the requests'),
+    visit.isDj && button('Stop', () => command({ kind: 'skip', entry: station.stream }), { className: 'plain' }),
+  );
 }
 
 /** @param {MouseEvent} event @param {Order} order @param {RoomLibrary | null} library */

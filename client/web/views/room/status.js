@@ -30,9 +30,10 @@ export function stepLabel(state, boundNs) {
   return { state, text: sound.inStep, title };
 }
 
-/** Where the current song comes from. */
+/** Where the current song or the live sound comes from. */
 export function origin() {
-  const { current, state } = visit;
+  const { current, live, state } = visit;
+  if (live) return `live, started by ${visit.nameOf(live.by)}`;
   if (current && state?.list?.entries.includes(current.entry)) return `from ${state.list.title}`;
   return current && visit.isJam ? `added by ${visit.nameOf(current.added_by)}` : '';
 }
@@ -42,7 +43,7 @@ export function activity() {
   if (!state) return '';
   const { votes, last_action: last, stopped } = state;
   const parts = [];
-  if (visit.current && !visit.isPlaying) {
+  if (visit.hasSound && !visit.isPlaying) {
     const owner = state.members.find(({ role }) => role === 'owner')?.person.name ?? 'a DJ';
     if (stopped?.what === 'paused') parts.push(`Paused by ${visit.nameOf(stopped.by)}`);
     else parts.push(visit.may('pause') ? 'Press play to start the music' : `Waiting for ${owner} to press play`);

@@ -1,0 +1,59 @@
+// What the page shows of live sound: its title, and what is wrong with it.
+
+import { changed, events, player, rpc } from './app.js';
+import { visit } from './visit.js';
+
+const ASK_EVERY_MS = 2_000;
+/** A failure is shown for so long. */
+const FAILURE_NS = 30e9;
+const NAMES_MAX = 5;
+const UNKNOWN = { key: '', title: '', problem: '' };
+
+let known = UNKNOWN;
+let askAtMs = 0;
+
+const currentKey = () => (visit.live ? `${visit.code} ${visit.live.stream}` : '');
+const details = () => (known.key === currentKey() && visit.isPlaying ? known : UNKNOWN);
+
+// A page that plays has the title from the sound. Any other asks for it, and learns why there is no sound.
+events.addEventListener('tick', async () => {
+  const { live, code } = visit;
+  if (!live || live.hold) return;
+  const key = currentKey();
+  const title = player.liveTitle;
+  if (title !== undefined) known = { key, title, problem: '' };
+  if (title !== undefined || performance.now() < askAtMs) return;
+  askAtMs = Infinity;
+  // Without an answer the name stands for the title, and the page shows connection trouble by itself.
+  const reply = await rpc('Live/Show', { room: code }).catch(() => null);
+  askAtMs = performance.now() + ASK_EVERY_MS;
+  if (reply?.stream !== live.stream || player.liveTitle !== undefined) return;
+  known = { key, title: reply.title, problem: reply.problem };
+  changed();
+});
+
+/** The live sound as a row, if it takes the place of the current song. @returns {import('../types.js').Row | null} */
+export function liveRow() {
+  if (!visit.live) return null;
+  const { name } = visit.live;
+  const title = details().title || name;
+  return { type: 'live', id: '', title, artist: title === name ? '' : name, album: name };
+}
+
+/** Why live sound is silent, or has just ended by itself. Empty if nothing is known to be wrong. */
+export function liveProblem() {
+  const { problem } = details();
+  if (visit.live) return problem && `${visit.live.name}: ${problem}`;
+  const failure = visit.state?.live_failure;
+  const isRecent = failure && (player.nowNs() ?? Infinity) - failure.at_ns < FAILURE_NS;
+  return isRecent ? `${failure.name} has ended: ${failure.problem}` : '';
+}
+
+/** A sentence about those who cannot hear the live sound, or empty. */
+export function upgradeAdvice() {
+  const outdated = (visit.live && visit.room?.here.listeners.filter((listener) => listener.must_upgrade)) || [];
+  const names = [...new Set(outdated.map(({ user }) => user))];
+  if (names.length === 0) return '';
+  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
+  return `${names.slice(0, NAMES_MAX).join(', ')}${more} must upgrade Jam, or reload this page, to hear live sound.`;
+}
