@@ -94,6 +94,14 @@ try {
     await ann.go(path);
     await shoot(ann, view);
   }
+  const whileLive = { 'live-queue': views.queue, 'live-player': views.player, 'live-wall': views.wall };
+  for (const [view, path] of Object.entries(whileLive).filter(([view]) => view.match(pattern))) {
+    await ann.go(views.queue);
+    // Without a sender, it lasts for 15 s.
+    await ann.rpc('Live/Start', { room, kind: 'capture', name: 'Turntable' });
+    await ann.go(path);
+    await shoot(ann, view);
+  }
   assert.deepEqual([...ann.problems, ...sam.problems], []);
 } finally {
   await Promise.all([browser.close(), server.remove()]);

@@ -245,7 +245,7 @@ impl Speaker {
 
     /// Offers this speaker when it is first listed, and when its owner starts the music.
     fn volunteer(&mut self, user: &str, snapshot: &ListenerSnapshot) {
-        let is_playing = snapshot.room.as_ref().is_none_or(|room| room.is_playing());
+        let is_playing = snapshot.room.as_ref().is_none_or(|room| room.is_sounding());
         let began = !std::mem::replace(&mut self.was_playing, is_playing) && is_playing;
         if self.handoff.listed().is_none() {
             return;

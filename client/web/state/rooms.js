@@ -25,8 +25,8 @@ export async function resumeRoom() {
 
 /** Before this device turns to something else. If it fails, the cluster pauses a room that nobody hears. */
 export async function pauseIfAlone() {
-  if (!visit.isJam && visit.isPlaying && visit.current)
-    await visit.room?.send({ kind: 'pause', entry: visit.current.entry }).catch(() => {});
+  if (!visit.isJam && visit.isPlaying && visit.hasSound)
+    await visit.room?.send({ kind: 'pause', entry: visit.current?.entry ?? 0 }).catch(() => {});
 }
 
 /** @param {import('../types.js').RoomSummary} room */

@@ -60,7 +60,11 @@ impl Watch<'_> {
         });
         let rooms = listed.await?.rooms;
         let room = rooms.into_iter().find(|it| it.code == room.as_str()).unwrap_or_default();
-        let is_playing = room.playing && room.entries > 0;
+        let mut is_playing = room.playing;
+        if is_playing && room.entries == 0 {
+            let view = crate::commands::View::of(&mut self.party.target().await?).await?;
+            is_playing = view.room.live().is_some();
+        }
         if is_playing != self.awake.is_some() {
             self.awake = is_playing.then(Awake::keep);
         }

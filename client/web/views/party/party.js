@@ -21,8 +21,8 @@ const isAtParty = () => visit.isJam && !visit.isWall;
 export function startParty() {
   live(
     undefined,
-    () => [isAtParty(), !visit.current],
-    () => isAtParty() && visit.current && reactButton(),
+    () => [isAtParty(), !visit.current, !visit.live],
+    () => isAtParty() && visit.current && !visit.live && reactButton(),
     slots.react,
   );
   const key = () => [ownNext(), ending(), visit.isDj, visit.code, offered, isOffered()];
@@ -43,7 +43,8 @@ function ownNext() {
     state,
     entries: [, next],
   } = visit;
-  if (!isAtParty() || !next || state?.repeat === 'one' || state?.list?.entries.includes(next.entry)) return null;
+  if (!isAtParty() || !next || visit.live || state?.repeat === 'one' || state?.list?.entries.includes(next.entry))
+    return null;
   return visit.room?.isYou(next.added_by) ? next : null;
 }
 

@@ -5,6 +5,7 @@ import { linkSecret, roomCode } from '../../state/address.js';
 import { changes, nodes, player } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
 import { preview, publicLink, wallKey, wallSecret } from '../../state/links.js';
+import { liveProblem, liveRow } from '../../state/live.js';
 import { showOrder, watchOrder } from '../../state/order.js';
 import { titleOf } from '../../state/queue.js';
 import { headings } from '../../state/sections.js';
@@ -21,7 +22,7 @@ import { activity, headcount, origin } from './status.js';
 const CHECK_LINK_MS = 3_000;
 const NEXT_SONGS = 3;
 
-const isOver = () => !!visit.state?.requests_closed && !visit.current;
+const isOver = () => !!visit.state?.requests_closed && !visit.hasSound;
 
 /** @param {import('../../types.js').Context} context */
 export async function wallView({ signal, id }) {
@@ -32,13 +33,13 @@ export async function wallView({ signal, id }) {
   await visit.open(roomCode(id), { isWall: true });
   const root = h('div', { id: 'wall', className: 'bare' });
   if (signal.aborted) return root;
-  const row = () => (visit.current ? asRow(visit.current) : { type: 'song', id: '', title: '' });
+  const row = () => liveRow() ?? (visit.current ? asRow(visit.current) : { type: 'song', id: '', title: '' });
   fill(
     root,
     topBar(signal),
     live(
       signal,
-      () => row().id,
+      () => [row().id, visit.live?.stream],
       () => cover(row(), 'large', root),
       h('div', 'art'),
     ),
@@ -47,12 +48,12 @@ export async function wallView({ signal, id }) {
       'song',
       text(
         signal,
-        () => [visit.state?.requests_closed && 'Last song', activity()].filter(Boolean).join(' · '),
+        () => [visit.state?.requests_closed && 'Last song', liveProblem(), activity()].filter(Boolean).join(' · '),
         h('p', { className: 'news', role: 'status' }),
       ),
-      text(signal, () => visit.current?.title ?? 'Nothing is playing', h('h2', { id: 'title', dir: 'auto' })),
-      text(signal, () => visit.current?.artist, h('p', { className: 'by', dir: 'auto' })),
-      text(signal, () => visit.current && [origin(), visit.current.note].filter(Boolean).join(' · '), h('p', 'quiet')),
+      text(signal, () => row().title || 'Nothing is playing', h('h2', { id: 'title', dir: 'auto' })),
+      text(signal, () => (liveRow() ?? visit.current)?.artist, h('p', { className: 'by', dir: 'auto' })),
+      text(signal, () => [origin(), !visit.live && visit.current?.note].filter(Boolean).join(' · '), h('p', 'quiet')),
       wallLyrics(signal),
       timeline(signal),
     ),
