@@ -27,8 +27,8 @@ pub(super) mod radio;
 mod remove_machine;
 pub(super) mod rows;
 mod rules;
-pub(super) mod stations;
 pub(super) mod schedule;
+pub(super) mod stations;
 
 use std::path::PathBuf;
 

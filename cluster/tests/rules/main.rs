@@ -26,6 +26,6 @@ mod live;
 mod pages;
 mod polling;
 mod presence;
-mod stations;
-mod station_streams;
 mod schedules;
+mod station_streams;
+mod stations;

@@ -22,8 +22,8 @@ pub(super) mod orders;
 pub(super) mod positions;
 pub(super) mod radio;
 mod regions;
-pub(super) mod stations;
 pub(super) mod schedules;
+pub(super) mod stations;
 pub(super) mod wishes;
 
 use self::export::Field;

@@ -21,8 +21,8 @@ use super::podcasts::PodcastArgs;
 use super::radio::RadioVerb;
 use super::remove_machine::RemoveMachine;
 use super::rows::OrderVerb;
-use super::stations::StationArgs;
 use super::schedule::ScheduleVerb;
+use super::stations::StationArgs;
 use super::{Verb, aliases};
 
 #[derive(Subcommand, Debug)]
