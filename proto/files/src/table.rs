@@ -9,9 +9,9 @@ use std::io::Cursor;
 
 use csv::{ReaderBuilder, StringRecord, Trim};
 
-const DELIMITERS: [u8; 4] = *b",;\t|";
+pub(crate) const DELIMITERS: [u8; 4] = *b",;\t|";
 /// The header is among the first so many rows.
-const HEADER_ROWS_MAX: usize = 30;
+pub(crate) const HEADER_ROWS_MAX: usize = 30;
 /// A number without a unit is in seconds below this, and else in milliseconds.
 const SECONDS_MAX: f64 = 10_000.0;
 
@@ -110,7 +110,7 @@ pub fn parse(text: &str) -> Result<Vec<Song>, TableError> {
 }
 
 /// Flexible rows of valid UTF-8 in memory can't fail.
-fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = StringRecord> {
+pub(crate) fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = StringRecord> {
     let mut reader = ReaderBuilder::new();
     reader.delimiter(delimiter).has_headers(false).flexible(true).trim(Trim::All);
     reader
@@ -243,7 +243,7 @@ impl Columns {
 }
 
 /// With single spaces, and without the `="…"` that keeps a spreadsheet from converting it.
-fn text_of(cell: &str) -> String {
+pub(crate) fn text_of(cell: &str) -> String {
     let cell = cell.strip_prefix("=\"").and_then(|it| it.strip_suffix('"')).unwrap_or(cell);
     cell.split_whitespace().collect::<Vec<_>>().join(" ")
 }
