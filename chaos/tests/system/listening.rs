@@ -179,6 +179,16 @@ fn plays_count_once_for_each_person_who_heard_them() -> Result<()> {
             .contains(",Party,'=1+1,Ada,,DEA120600001,Blue,")
     );
     assert_eq!(home.jam(DESK, &["report", "plays", "--pool", "10.01"])?[0]["cents"], 1001);
+    let shares = home.path("shares.csv");
+    fs::write(
+        &shares,
+        "\u{feff}isrc;holder;share\r\nDEA120600001;Ada;75\r\nDEA120600001;Bo;25\r\n",
+    )?;
+    let shares = format!("--shares={}", shares.display());
+    let rules = ["--daily-cap=1", "--per-listener", &shares];
+    let paid =
+        home.text(DESK, &[&["report", "plays", "--csv", "--pool=10.01"], &rules[..]].concat())?;
+    assert!(paid.contains("holder,plays,left_out,amount\nAda,2,0,7.51\nBo,2,0,2.50"), "{paid}");
     assert!(refusal(home.jam("bob", &["report", "plays", &room])).contains("owner"));
 
     assert_eq!(home.jam("bob", &["me", "export"])?[0]["plays"][0]["title"], "=1+1");

@@ -1,12 +1,20 @@
 //! `jam report plays`: a set list or the split of a pool, as a table, JSON or CSV.
 
-use jam_proto::wire::v1::{self as wire, PlayLine, PoolShare};
+mod royalties;
+
+use std::cmp::Reverse;
+
+use jam_files::shares::Shares;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::{self as wire, CountedSong, PlayLine, PoolShare};
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
+use self::royalties::Payout;
 use super::history::{NO_PLAYS, connect, remark_months, show_rows, with_months};
 use crate::cli::{Options, ReportArgs};
 use crate::error::Failure;
+use crate::print::output::Output;
 use crate::print::{dates, text};
 
 const LINE_COLUMNS: [&str; 11] = [
@@ -24,26 +32,44 @@ const LINE_COLUMNS: [&str; 11] = [
 ];
 const TABLE_COLUMNS: [&str; 6] = ["played", "room", "song", "ISRC", "seconds", "listeners"];
 const SHARE_COLUMNS: [&str; 3] = ["holder", "plays", "amount"];
+const PAYOUT_COLUMNS: [&str; 4] = ["holder", "plays", "left_out", "amount"];
+const SONG_COLUMNS: [&str; 5] = ["title", "artist", "isrc", "plays", "left_out"];
 /// What spreadsheets take for the start of a formula.
 const FORMULA_MARKS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
 pub(super) async fn plays(options: &Options, args: ReportArgs) -> Result<(), Failure> {
     let output = options.output();
-    let period = args.period.read(!output.is_json() && !args.csv && args.pool.is_none());
-    let (mut cluster, room) = connect(options, args.room).await?;
+    let is_for_payment = args.pool.is_some() || args.royalties.is_given();
+    let period = args.period.read(!output.is_json() && !args.csv && !is_for_payment);
+    let table = args.royalties.shares.as_deref().map(royalties::read_shares).transpose()?;
+    let counting = args.royalties.is_given().then(|| wire::PlayCounting {
+        daily_cap: args.royalties.daily_cap.unwrap_or(0),
+        per_listener: args.royalties.per_listener,
+        utc_offsets: royalties::utc_offsets(&period),
+    });
+    let (mut cluster, room) = connect(options, args.room.clone()).await?;
     let asked = wire::PlayReportRequest {
         room,
         from_unix: period.from_unix,
         to_unix: period.to_unix,
         pool_cents: args.pool,
         user: options.user()?,
+        counting,
     };
-    let wire::PlayReport { lines, shares, months } =
+    let wire::PlayReport { lines, shares, months, counted } =
         cluster.ask("the report", async |node, _| node.plays().report(asked.clone()).await).await?;
+    if args.royalties.is_given() && counted.is_none() {
+        let message =
+            "this node is too old for --daily-cap, --per-listener and --shares; upgrade it";
+        return Err(Failure::refused(ErrorCode::Unimplemented, message));
+    }
     if args.csv {
         output.remark(&period.to_string());
     } else if !output.is_json() {
         output.line(period.to_string());
+    }
+    if let Some(counted) = counted {
+        return show_counted(output, &args, counted.songs, &table.unwrap_or_default(), &months);
     }
     let line_cells = |line| line_cells(line, args.period.time_zone.as_ref());
     let table_cells = |line: &PlayLine| table_cells(line, &period.zone);
@@ -66,6 +92,77 @@ pub(super) async fn plays(options: &Options, args: ReportArgs) -> Result<(), Fai
     }
     remark_months(output, &months);
     Ok(())
+}
+
+/// With a pool: the holders, and then the songs that lost plays. Without one: all songs.
+fn show_counted(
+    output: Output,
+    args: &ReportArgs,
+    mut songs: Vec<CountedSong>,
+    table: &Shares,
+    months: &[String],
+) -> Result<(), Failure> {
+    let payouts = args.pool.map(|cents| royalties::payouts(&songs, table, cents));
+    songs.sort_by_key(|song| Reverse((song.left_out, song.plays)));
+    let capped = &songs[..songs.partition_point(|song| song.left_out > 0)];
+    let song_object = |song: &CountedSong| with_months(song_json(song), months);
+    match (args.csv, &payouts) {
+        (true, None) => output.line(to_csv(&SONG_COLUMNS, songs.iter().map(song_cells))?),
+        (true, Some(all)) => output.line(to_csv(&PAYOUT_COLUMNS, all.iter().map(payout_cells))?),
+        (false, None) => show_rows(output, &SONG_COLUMNS, &songs, song_object, song_cells),
+        (false, Some(all)) => {
+            let object = |payout: &Payout| with_months(payout_json(payout), months);
+            show_rows(output, &PAYOUT_COLUMNS, all, object, payout_cells);
+            if !capped.is_empty() && !output.is_json() {
+                output.line("\nSongs with plays above the cap".to_owned());
+            }
+            show_rows(output, &SONG_COLUMNS, capped, song_object, song_cells);
+        }
+    }
+    remark_on_counts(output, args, &songs, table);
+    remark_months(output, months);
+    Ok(())
+}
+
+fn remark_on_counts(output: Output, args: &ReportArgs, songs: &[CountedSong], table: &Shares) {
+    if songs.is_empty() {
+        return output.remark(NO_PLAYS);
+    }
+    if let Some(cap) = args.royalties.daily_cap {
+        let left_out: u64 = songs.iter().map(|song| song.left_out).sum();
+        let all: u64 = songs.iter().map(|song| song.plays + song.left_out).sum();
+        let all = text::count(all as usize, "play");
+        output.remark(&format!("the daily cap of {cap} left out {left_out} of {all}"));
+    }
+    let unlisted = songs.iter().filter(|song| royalties::shares_of(song, table).is_none()).count();
+    if args.royalties.shares.is_some() && unlisted > 0 {
+        let all = text::count(songs.len(), "song");
+        output.warn(&format!(
+            "the file has no shares for {unlisted} of {all}; the label or artist is paid for those"
+        ));
+    }
+}
+
+fn song_json(song: &CountedSong) -> Value {
+    let CountedSong { id, title, artist, isrc, plays, left_out, .. } = song;
+    json!({"type": "song", "id": id, "title": title, "artist": artist, "isrc": isrc, "plays": plays, "left_out": left_out})
+}
+
+fn song_cells(song: &CountedSong) -> Vec<String> {
+    let texts = [&song.title, &song.artist, &song.isrc].map(String::clone);
+    texts.into_iter().chain([song.plays, song.left_out].map(|it| it.to_string())).collect()
+}
+
+fn payout_json(payout: &Payout) -> Value {
+    let holder = payout.holder.clone();
+    let mut object = share_json(&PoolShare { holder, plays: payout.plays, cents: payout.cents });
+    object["left_out"] = payout.left_out.into();
+    object
+}
+
+fn payout_cells(payout: &Payout) -> Vec<String> {
+    let Payout { holder, plays, left_out, cents, .. } = payout;
+    vec![holder.clone(), plays.to_string(), left_out.to_string(), amount(*cents)]
 }
 
 fn line_json(line: &PlayLine) -> Value {

@@ -2,7 +2,9 @@
 
 mod reader;
 mod report;
+mod royalties;
 mod stats;
+mod tally;
 mod uploads;
 
 use std::sync::Arc;

@@ -13,6 +13,7 @@ use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::v1::{self as wire, PlayReport, PoolShare};
 
 use super::reader::{Heard, Reader, is_in, months, period, room_id};
+use super::royalties::holder;
 
 const LINES_MAX: usize = 100_000;
 const EXPORT_PAGE: usize = 10_000;
@@ -25,7 +26,9 @@ impl Reader {
         let mut heard: Vec<_> = all.filter(|(_, play)| is_in(&period, play)).collect();
         heard.retain(|(_, play)| !self.is_private_episode(play.item));
         let mut report = PlayReport { months: months(&heard), ..PlayReport::default() };
-        if let Some(cents) = asked.pool_cents {
+        if let Some(rules) = &asked.counting {
+            report.counted = Some(self.count_songs(&heard, rules));
+        } else if let Some(cents) = asked.pool_cents {
             report.shares = self.shares(&heard, cents);
         } else if heard.len() > LINES_MAX {
             let why = format!(
@@ -85,9 +88,7 @@ impl Reader {
             *by_item.entry(play.item).or_default() += u64::from(play.listeners);
         }
         for (item, plays) in by_item {
-            let ItemDetails { label, artist, .. } = self.details(item);
-            let named = [label.trim(), artist.trim()].into_iter().find(|name| !name.is_empty());
-            let holder = named.unwrap_or("(unknown)").to_owned();
+            let holder = holder(&self.details(item));
             let share = by_holder.entry(holder.to_lowercase());
             share.or_insert(PoolShare { holder, plays: 0, cents: 0 }).plays += plays;
         }
@@ -116,10 +117,5 @@ impl Reader {
             listeners: play.listeners,
             listener_seconds: play.heard_ms / 1000,
         }
-    }
-
-    fn details(&self, id: ItemId) -> ItemDetails {
-        let deleted = || ItemDetails { title: self.song(id).title, ..ItemDetails::default() };
-        self.state.library().item(id).map_or_else(deleted, |item| item.details())
     }
 }

@@ -1,0 +1,94 @@
+//! The part of a report that needs to know who heard what. Its answer still names nobody.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jam_proto::author::Author;
+use jam_proto::ids::RoomCode;
+use jam_proto::library::ItemId;
+use jam_proto::plays::{Month, Play};
+use jam_proto::wire::log::v1::ItemDetails;
+use jam_proto::wire::v1::{CountedSong, CountedSongs, PlayCounting};
+
+use super::reader::{Heard, Reader};
+use super::tally::{Listens, Tally};
+
+/// A line of a report: an entry of a room, or a room's monthly count of a song.
+type LineKey<'a> = (&'a RoomCode, u64, Option<(u32, ItemId)>);
+
+/// A song's index, and that of the first song of its recording.
+#[derive(Clone, Copy)]
+struct Indexes {
+    song: usize,
+    recording: usize,
+}
+
+impl Reader {
+    /// Counts exactly the plays of `lines`, which have passed the report's checks.
+    pub fn count_songs(&self, lines: &[Heard<'_>], rules: &PlayCounting) -> CountedSongs {
+        let current = |id: ItemId| self.state.library().item(id).map_or(id, |item| item.id);
+        let items: BTreeSet<ItemId> = lines.iter().map(|(_, play)| current(play.item)).collect();
+        let mut songs = Vec::new();
+        let mut by_isrc = BTreeMap::new();
+        let mut by_item = BTreeMap::new();
+        for (song, id) in items.into_iter().enumerate() {
+            let details = self.details(id);
+            let holder = holder(&details);
+            let ItemDetails { title, artist, isrc, .. } = details;
+            let code = jam_files::shares::isrc(&isrc);
+            let recording = code.map_or(song, |code| *by_isrc.entry(code).or_insert(song));
+            by_item.insert(id, Indexes { song, recording });
+            let id = id.to_string();
+            songs.push(CountedSong { id, title, artist, isrc, holder, ..CountedSong::default() });
+        }
+        let by_line: BTreeMap<LineKey<'_>, Indexes> = lines
+            .iter()
+            .map(|(code, play)| (line_key(code, play), by_item[&current(play.item)]))
+            .collect();
+
+        let mut tally = Tally::new(rules, songs.len());
+        for listener in BTreeSet::from_iter(self.state.plays().listeners()) {
+            let mut heard = Vec::new();
+            for (code, history) in self.state.plays().of(listener) {
+                heard.extend(history.iter().filter(Play::counts).filter_map(|play| {
+                    Some(listens(&play, *by_line.get(&line_key(code, &play))?))
+                }));
+            }
+            match *listener == Author::default() {
+                true => tally.add_forgotten(heard),
+                false => tally.add_listener(&heard),
+            }
+        }
+        for (song, total) in songs.iter_mut().zip(tally.totals) {
+            song.plays = total.plays;
+            song.left_out = total.left_out;
+            song.weight = total.weight;
+        }
+        CountedSongs { songs }
+    }
+
+    pub fn details(&self, id: ItemId) -> ItemDetails {
+        let deleted = || ItemDetails { title: self.song(id).title, ..ItemDetails::default() };
+        self.state.library().item(id).map_or_else(deleted, |item| item.details())
+    }
+}
+
+/// A song's label, or else its artist.
+pub(super) fn holder(song: &ItemDetails) -> String {
+    let named = [song.label.trim(), song.artist.trim()].into_iter().find(|name| !name.is_empty());
+    named.unwrap_or("(unknown)").to_owned()
+}
+
+fn line_key<'a>(code: &'a RoomCode, play: &Play) -> LineKey<'a> {
+    (code, play.entry, play.month().map(|_| (play.at_unix, play.item)))
+}
+
+fn listens(play: &Play, Indexes { song, recording }: Indexes) -> Listens {
+    let length_secs = |month: Month| Month(month.0 + 1).start_unix() - month.start_unix();
+    Listens {
+        song,
+        recording,
+        at_unix: play.at_unix.into(),
+        month_secs: play.month().map(length_secs),
+        count: play.listeners.into(),
+    }
+}
