@@ -8,6 +8,8 @@ mod month;
 mod outside;
 mod pool;
 mod retention;
+#[doc(hidden)]
+pub mod scrobbling;
 mod wire;
 
 use std::sync::Arc;

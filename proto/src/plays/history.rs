@@ -91,7 +91,11 @@ impl History {
     }
 
     pub(crate) fn item_of(&self, entry: u64) -> Option<ItemId> {
-        Some(self.plays[self.find(entry).ok()?].item)
+        Some(self.play_of(entry)?.item)
+    }
+
+    pub(crate) fn play_of(&self, entry: u64) -> Option<Play> {
+        Some(self.plays[self.find(entry).ok()?])
     }
 
     /// Adds to an entry's play the part of `span` that has not been counted yet.

@@ -27,15 +27,16 @@ impl Plays {
         self.lease_secs = Some(secs);
     }
 
-    /// Returns how many plays were new. Each gets an entry number of its own, so that reports do not merge those of two people.
+    /// Returns the plays that were new. Each gets an entry number of its own, so that reports do not merge those of two people.
     pub(crate) fn add_outside(
         &mut self,
         key: &Author,
         batch: Option<BatchId>,
         plays: Vec<Play>,
         now_ms: i64,
-    ) -> u64 {
+    ) -> Vec<Play> {
         let mut entry = self.last_outside;
+        let mut added = Vec::new();
         self.edit(&RoomCode::OUTSIDE, key, |history| {
             if batch.is_some_and(|batch| !history.accept(batch)) {
                 return;
@@ -46,11 +47,13 @@ impl Plays {
                 if batch.is_some() || !history.overlaps(&play) {
                     entry += 1;
                     history.plays.push(Play { entry, ..play });
+                    added.push(play);
                 }
             }
         });
         self.describe(&RoomCode::OUTSIDE, "Downloads and apps", Author::default(), false);
-        entry - std::mem::replace(&mut self.last_outside, entry)
+        self.last_outside = entry;
+        added
     }
 }
 

@@ -120,13 +120,26 @@ impl Shard {
                 };
                 let at_unix = record.now_unix.saturating_sub((now.as_millis() - span.start) / 1000);
                 let play = Play::new(claim.entry, item, at_unix.clamp(0, u32::MAX.into()) as u32);
-                self.plays.edit(&code, &key, |history| history.hear(play, span));
+                self.hear(&code, &key, play, span);
             }
         }
         let owner = room.owner().map(key_of);
         let is_personal = self.is_personal(&code);
         self.plays.describe(&code, room.name(), owner.unwrap_or_default(), is_personal);
         Ok(())
+    }
+
+    fn hear(&mut self, code: &RoomCode, key: &Author, play: Play, span: Range<i64>) {
+        let mut before_ms = 0;
+        let mut after = None;
+        self.plays.edit(code, key, |history| {
+            before_ms = history.play_of(play.entry).map_or(0, |before| before.heard_ms);
+            history.hear(play, span);
+            after = history.play_of(play.entry);
+        });
+        if let Some(after) = after {
+            self.scrobble(key, after, before_ms);
+        }
     }
 
     /// Answers how many plays were new.
@@ -150,7 +163,9 @@ impl Shard {
         });
         let plays: Vec<Play> = plays.collect();
         let batch = (report.number > 0).then_some((report.sender, report.number));
-        Ok(Answer::of(self.plays.add_outside(&sender.key(), batch, plays, now.as_millis())))
+        let added = self.plays.add_outside(&sender.key(), batch, plays, now.as_millis());
+        added.iter().for_each(|play| self.scrobble(&sender.author, *play, 0));
+        Ok(Answer::of(added.len() as u64))
     }
 
     /// The item that was heard. The track that the device reports counts only for an entry that the room has forgotten.
