@@ -37,6 +37,7 @@ mod relayed;
 mod replace;
 pub mod report;
 pub mod rooms;
+pub mod scrobbling;
 mod session;
 mod settings;
 pub mod songs;

@@ -1,10 +1,13 @@
-//! Wires what other apps and downloads need: app passwords, and songs that are relayed.
+//! Wires what other apps and downloads need: app passwords, and songs that are relayed. Scrobbling shares their keys.
 
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
 use jam_api::services::app_passwords::AppPasswords;
 use jam_api::services::relay::RelayService;
+use jam_api::services::scrobbling::{
+    AnnounceSongs, NowPlaying, ScrobbleClient, ScrobblingService, SendListens,
+};
 use jam_features::library::changes::Changes;
 use jam_features::library::sources::Sources;
 use jam_proto::limits::REQUEST_BYTES_MAX;
@@ -33,5 +36,25 @@ impl Parts {
         });
         routes.add_http(relay.clone().route());
         (passwords, relay)
+    }
+
+    pub(super) fn open_scrobbling(
+        &self,
+        changes: &Changes,
+        passwords: &Arc<AppPasswords>,
+        routes: &mut Routes,
+        tasks: &mut JoinSet<()>,
+    ) -> NowPlaying {
+        let client = ScrobbleClient {
+            changes: changes.clone(),
+            passwords: passwords.clone(),
+            fetcher: self.fetcher.clone(),
+        };
+        let leader = self.leader(&changes.group);
+        let now_playing = NowPlaying::start(client.clone(), tasks);
+        tasks.spawn(leader.clone().repeat(AnnounceSongs::new(now_playing.clone())));
+        tasks.spawn(leader.repeat(SendListens::new(client.clone())));
+        routes.add_scrobbling(&Arc::new(ScrobblingService { client }), REQUEST_BYTES_MAX);
+        now_playing
     }
 }

@@ -111,7 +111,8 @@ impl AppPasswords {
         self.commit(who, "create_app_password", caller, Kind::CreateAppPassword(new)).await
     }
 
-    async fn commit(
+    /// Commits a change of an account's credentials, and writes it to the audit log.
+    pub(super) async fn commit(
         &self,
         who: &Requester,
         action: &str,

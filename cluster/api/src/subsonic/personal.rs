@@ -57,6 +57,11 @@ pub(super) async fn scrobble(call: &Call) -> Reply {
     if call.parameters.flag("submission")? != Some(false) {
         let caller = call.caller()?;
         offline::scrobble(call.changes(), caller, &person, plays).await?;
+    } else if let Some(id) = person.id()
+        && let Some(item) = plays.last().and_then(|play| ItemId::parse(&play.id))
+        && let Some(listen) = view.state.listen_of(item)
+    {
+        call.services().now_playing.announce(&view.state, id, listen);
     }
     call.done()
 }

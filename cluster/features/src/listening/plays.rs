@@ -103,8 +103,11 @@ impl Plays for PlaysService {
         &self,
         request: Request<wire::RecordPlaysRequest>,
     ) -> Reply<wire::RecordPlaysReply> {
-        self.commit(Requester::of(request.extensions()), request.into_inner()).await?;
-        Ok(Response::new(wire::RecordPlaysReply {}))
+        let who = Requester::of(request.extensions());
+        let person = who.person();
+        self.commit(who, request.into_inner()).await?;
+        let notice = self.changes.group.read(|state| state.scrobbling().notice(person?));
+        Ok(Response::new(wire::RecordPlaysReply { notice: notice.unwrap_or_default() }))
     }
 
     async fn recent(&self, request: Request<wire::RecentPlaysRequest>) -> Reply<wire::PlayList> {

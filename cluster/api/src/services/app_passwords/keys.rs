@@ -1,4 +1,5 @@
-//! The keys from which app passwords are derived. Nodes pass them to each other directly, so no log or backup has them.
+//! The keys from which app passwords are derived, and which encrypt scrobbling tokens.
+//! Nodes pass them to each other directly, so no log or backup has them.
 //!
 //! A cluster normally has one. Two nodes may each create a first key at the same time, so nodes keep the union of what they have
 //! seen, and each password names its key. That needs no consensus.
@@ -18,6 +19,7 @@ use jam_engine::task::poll;
 use jam_features::library::changes::Changes;
 use jam_proto::people::AppPassword;
 use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::SealedSecret;
 use jam_proto::wire::peer::v1::AppKeyRing;
 use jam_proto::wire::peer::v1::app_keys_client::AppKeysClient;
 use jam_proto::wire::peer::v1::app_keys_server::AppKeys;
@@ -54,11 +56,37 @@ impl Keys {
         self.ring.load().get(&stored.key).map(|key| key.password(&stored.salt))
     }
 
+    /// Encrypts a secret for the log, with a key that a majority has. It is valid only with the same `context`.
+    pub(crate) async fn seal(
+        self: &Arc<Self>,
+        secret: &str,
+        context: &str,
+    ) -> Result<SealedSecret, ApiError> {
+        let key = self.replicated_key().await?;
+        Ok(SealedSecret { key: key.id(), sealed: key.seal(secret, context) })
+    }
+
+    /// `None`: it is lost, because a majority lacks its key.
+    pub(crate) async fn unseal(
+        &self,
+        secret: &SealedSecret,
+        context: &str,
+    ) -> Result<Option<String>, ApiError> {
+        let key = || self.ring.load().get(&secret.key).copied();
+        let is_settled = key().is_some() || self.synchronize().await?;
+        match key() {
+            Some(key) => Ok(key.unseal(&secret.sealed, context)),
+            None if is_settled => Ok(None),
+            None => Err(ApiError::NoQuorum),
+        }
+    }
+
     /// Fetches the keys that this node has missed, for as long as it is polled.
     pub async fn follow(self: Arc<Self>) {
         loop {
             let (state, ring) = (self.changes.group.read(Shard::clone), self.ring.load_full());
-            let is_complete = state.people().app_passwords().all(|it| ring.contains_key(&it.key));
+            let is_complete = state.people().app_passwords().all(|it| ring.contains_key(&it.key))
+                && state.scrobbling().sealing_keys().all(|key| ring.contains_key(&key));
             drop(state);
             if !is_complete && let Err(error) = self.synchronize().await {
                 tracing::debug!(%error, "could not fetch the keys of app passwords");

@@ -1,8 +1,10 @@
-//! How a password follows from a key, and its id and tokens from the password. Stored passwords depend on every constant here.
+//! How a password follows from a key, and its id and tokens from the password. The key also encrypts the tokens of scrobbling
+//! services. Stored passwords and tokens depend on every constant here.
 
 use jam_proto::ids::DeviceId;
 use jam_proto::people::secrets::digest;
 use md5::{Digest, Md5};
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 
 /// Without letters and digits that look alike, since people type these on phones.
 const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
@@ -30,6 +32,33 @@ impl Key {
         let groups: Vec<String> = groups.map(|group| group.iter().map(letter).collect()).collect();
         groups.join("-")
     }
+
+    /// A random nonce and the ciphertext. [`Self::unseal`] needs the same `context`.
+    pub fn seal(&self, secret: &str, context: &str) -> Vec<u8> {
+        let nonce: [u8; NONCE_LEN] = rand::random();
+        let mut text = secret.as_bytes().to_vec();
+        self.cipher()
+            .seal_in_place_append_tag(
+                Nonce::assume_unique_for_key(nonce),
+                Aad::from(context),
+                &mut text,
+            )
+            .expect("a token is far shorter than the cipher's limit");
+        [&nonce[..], &text[..]].concat()
+    }
+
+    pub fn unseal(&self, sealed: &[u8], context: &str) -> Option<String> {
+        let (nonce, text) = sealed.split_at_checked(NONCE_LEN)?;
+        let nonce = Nonce::try_assume_unique_for_key(nonce).ok()?;
+        let mut text = text.to_vec();
+        let secret = self.cipher().open_in_place(nonce, Aad::from(context), &mut text).ok()?;
+        String::from_utf8(secret.to_vec()).ok()
+    }
+
+    fn cipher(&self) -> LessSafeKey {
+        let key = blake3::derive_key("jam 2026-12-31 sealed secret", &self.0);
+        LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &key).expect("the key has 32 bytes"))
+    }
 }
 
 pub(super) fn id(password: &str) -> DeviceId {
@@ -40,4 +69,20 @@ pub(super) fn id(password: &str) -> DeviceId {
 pub(super) fn is_token_of(password: &str, token: &str, salt: &str) -> bool {
     let expected = Md5::digest(format!("{password}{salt}").as_bytes());
     hex::decode(token).is_ok_and(|token| constant_time_eq::constant_time_eq(&token, &expected[..]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sealed_secret_opens_only_with_its_key_and_for_its_server() {
+        let key = Key([1; 32]);
+        let sealed = key.seal("token", "https://a");
+        assert_eq!(key.unseal(&sealed, "https://a").as_deref(), Some("token"));
+        assert_eq!(key.unseal(&sealed, "https://b"), None);
+        assert_eq!(key.unseal(&sealed[..5], "https://a"), None);
+        assert_eq!(Key([2; 32]).unseal(&sealed, "https://a"), None);
+        assert_ne!(key.seal("token", "https://a"), sealed);
+    }
 }

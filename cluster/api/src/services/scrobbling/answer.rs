@@ -1,0 +1,80 @@
+//! What a scrobbling service has answered, and the ways in which a call can fail.
+
+use std::time::Duration;
+
+use jam_fetch::{Fetcher, Request, Response};
+use serde_json::Value;
+
+const BODY_BYTES_MAX: usize = 64 << 10;
+const MESSAGE_CHARS_MAX: usize = 200;
+
+/// Only [`Self::Rejected`] gives up a listen.
+#[derive(Debug, PartialEq, thiserror::Error)]
+pub(super) enum Failure {
+    #[error(transparent)]
+    Fetch(#[from] jam_fetch::Error),
+    #[error("{0}")]
+    Unavailable(String),
+    /// With the wait that the service asks for, or zero.
+    #[error("the service's rate limit is reached; it will take more later")]
+    Limited(Duration),
+    /// An outage, or a listen that the service cannot process.
+    #[error("the service has reported an internal error")]
+    Internal,
+    #[error("the service has refused the token ({0})")]
+    Refused(String),
+    #[error("the token can no longer be used, because this server's keys have changed")]
+    TokenLost,
+    #[error("{0}")]
+    Rejected(String),
+}
+
+#[derive(Default)]
+pub(super) struct Answer {
+    pub status: u16,
+    /// From the headers of a rate limit, or zero.
+    pub wait: Duration,
+    /// Null unless it is JSON.
+    pub body: Value,
+    /// The service's own explanation, fit to be stored and shown.
+    pub message: String,
+}
+
+impl Answer {
+    /// `token` is what the request contains, and what the service may quote.
+    pub async fn fetch(fetcher: &Fetcher, request: Request, token: &str) -> Result<Self, Failure> {
+        let response = fetcher.send(request).await?;
+        let status = response.status();
+        let wait = requested_wait(&response).unwrap_or_default();
+        let bytes = response.bytes(BODY_BYTES_MAX).await?;
+        let body: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+        let message = body["message"].as_str().or(body["error"].as_str());
+        let message = quote(message.unwrap_or("no reason was given"), token);
+        Ok(Self { status, wait, body, message })
+    }
+
+    /// For an answer that the API does not explain, such as that of a proxy.
+    pub fn failure(&self) -> Failure {
+        match self.status {
+            429 => Failure::Limited(self.wait),
+            500 => Failure::Internal,
+            status @ 501.. => {
+                Failure::Unavailable(format!("the service is unavailable (HTTP status {status})"))
+            }
+            status => Failure::Unavailable(format!(
+                "the server does not answer as a scrobbling service does (HTTP status {status}); check its address"
+            )),
+        }
+    }
+}
+
+/// A service's text without the token and without control characters.
+pub(super) fn quote(text: &str, token: &str) -> String {
+    let text = if token.is_empty() { text.to_owned() } else { text.replace(token, "…") };
+    text.trim().chars().filter(|it| !it.is_control()).take(MESSAGE_CHARS_MAX).collect()
+}
+
+fn requested_wait(response: &Response) -> Option<Duration> {
+    let value = response.header("retry-after").or(response.header("x-ratelimit-reset-in"))?;
+    str::from_utf8(value).ok()?.trim().parse().ok().map(Duration::from_secs)
+}

@@ -1,0 +1,126 @@
+//! Tells services which song a person has begun. As they advise, that is never stored or retried.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_proto::event::Entry;
+use jam_proto::ids::{EntryId, PersonId, RoomCode};
+use jam_proto::plays::scrobbling::listen_of;
+use jam_proto::shard::Shard;
+use jam_proto::time::{Flicks, SharedTime};
+use jam_proto::wire::log::v1::{ItemDetails, Listen};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+use super::client::{ScrobbleClient, keeps_history};
+
+const INTERVAL: Duration = Duration::from_secs(1);
+/// All listeners of a room begin a song at once.
+const WAITING_MAX: usize = 1_000;
+const PEOPLE_AT_ONCE: usize = 16;
+
+/// Takes announcements without waiting. Cheap to clone.
+#[derive(Clone)]
+pub struct NowPlaying(mpsc::Sender<(PersonId, Listen)>);
+
+impl NowPlaying {
+    /// Starts the task that sends them.
+    pub fn start(client: ScrobbleClient, tasks: &mut JoinSet<()>) -> Self {
+        let (sender, mut waiting) = mpsc::channel(WAITING_MAX);
+        tasks.spawn(async move {
+            let mut sending = JoinSet::new();
+            while let Some((person, listen)) = waiting.recv().await {
+                if sending.len() >= PEOPLE_AT_ONCE {
+                    sending.join_next().await;
+                }
+                sending.spawn(send(client.clone(), person, listen));
+            }
+        });
+        Self(sender)
+    }
+
+    pub(crate) fn announce(&self, state: &Shard, person: PersonId, listen: Listen) {
+        let is_wanted = !state.scrobbling().of(person).is_empty() && keeps_history(state, person);
+        if is_wanted && self.0.try_send((person, listen)).is_err() {
+            tracing::debug!("too many songs wait to be announced; this one is left out");
+        }
+    }
+}
+
+/// A service that is down or rate limited is left alone until it has taken a listen again.
+async fn send(client: ScrobbleClient, person: PersonId, listen: Listen) {
+    let mut own = client.changes.group.read(|state| state.scrobbling().of(person).to_vec());
+    own.retain(|it| it.stored.problem.is_empty() && it.takes(&listen));
+    let mut requests = Vec::new();
+    for scrobbler in &own {
+        requests.push(client.submit(&scrobbler.stored, &listen));
+    }
+    if join_all(requests).await.iter().any(Result::is_err) {
+        tracing::debug!("could not announce a song to a scrobbling service");
+    }
+}
+
+/// The leader announces the songs of Jam's own players, since it knows where each account's speakers sound.
+pub struct AnnounceSongs {
+    now_playing: NowPlaying,
+    announced: BTreeMap<PersonId, (RoomCode, EntryId)>,
+}
+
+impl AnnounceSongs {
+    pub fn new(now_playing: NowPlaying) -> Self {
+        Self { now_playing, announced: BTreeMap::new() }
+    }
+}
+
+impl Job for AnnounceSongs {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        INTERVAL
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        let state = leader.group.read(Shard::clone);
+        let now = leader.clock.now();
+        let before = std::mem::take(&mut self.announced);
+        for person in state.scrobbling().people() {
+            let Some((code, entry)) = heard_by(&state, person, now) else { continue };
+            let current = (code, entry.id);
+            if before.get(&person) != Some(&current)
+                && let Some(listen) = listen_of_entry(&state, &entry)
+            {
+                self.now_playing.announce(&state, person, listen);
+            }
+            self.announced.insert(person, current);
+        }
+    }
+}
+
+fn heard_by(state: &Shard, person: PersonId, now: SharedTime) -> Option<(RoomCode, Entry)> {
+    let list = state.speaker_list(person);
+    let mut sounding = list.speakers.iter().filter(|it| it.sounds && it.room == list.room);
+    sounding.find(|it| !it.muted && it.volume > 0)?;
+    let code = RoomCode::parse(&list.room).ok()?;
+    state.may_enter(Some(person), &code).ok()?;
+    let current = state.room(&code)?.at(now);
+    Some((code, current.entry.filter(|_| current.playing)?))
+}
+
+fn listen_of_entry(state: &Shard, entry: &Entry) -> Option<Listen> {
+    if let Some(item) = state.library().items_of(entry.track).min_by_key(|item| item.is_hidden) {
+        return state.listen_of(item.id);
+    }
+    // An upload gets its item with its first play.
+    let track = state.track(&entry.track)?;
+    let length = Flicks::from_frames(track.frames, track.sample_rate);
+    listen_of(&ItemDetails {
+        title: track.title.clone(),
+        artist: track.artist.clone(),
+        album: track.album.clone(),
+        album_artist: track.album_artist.clone(),
+        length_ms: (length.as_nanos() / 1_000_000) as u32,
+        ..ItemDetails::default()
+    })
+}
