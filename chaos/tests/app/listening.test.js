@@ -1,7 +1,9 @@
-// Lyrics, radio, mixes, availability and app passwords, for an operator on a desktop and a guest on a phone.
+// Lyrics, radio, mixes, availability, app passwords and scrobbling, for an operator on a desktop and a guest on a phone.
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { renameSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { after, before, test } from 'node:test';
 import { copyCollection, writeSong } from './collection.js';
 import { alone, ann, party, sam, server, start, stop, visited } from './pair.js';
@@ -20,12 +22,21 @@ const showsLine = (tab, text) =>
     text,
   );
 
+/** A server with the API of ListenBrainz, which knows one token. */
+const brainz = { token: 'first', address: '' };
+const service = createServer((request, response) => {
+  const valid = request.headers.authorization === `Token ${brainz.token}`;
+  response.writeHead(valid ? 200 : 401).end(JSON.stringify(valid ? { valid, user_name: 'ann' } : { error: HOSTILE }));
+});
+
 before(async () => {
+  await once(service.listen(0, '127.0.0.1').unref(), 'listening');
+  brainz.address = `127.0.0.1:${service.address().port}`;
   const [timed, untimed] = copyCollection(server.dir).songs;
   writeLyrics(`${server.music}/${timed.path}.lrc`, [...LINES, HOSTILE]);
   writeFileSync(`${server.music}/${untimed.path}.lrc`, [...LINES, ...LINES, ...LINES].join('\n'));
   writeSong(`${server.music}/rude/1.wav`, { title: 'Rude Words', artist: 'Sailors', explicit: true });
-  await start();
+  await start({ 'allow-fetch': brainz.address });
 });
 after(stop);
 
@@ -177,6 +188,31 @@ test('an app password works at /rest until it is revoked', async () => {
   await ann.tap('#confirm');
   await ann.lacks('#app-passwords li');
   assert.equal(await ping(), 'failed');
+});
+
+test('a refused scrobbling token is shown, and its plays go out with the next one', async () => {
+  const connection = async () => (await ann.rpc('Scrobbling/List')).scrobblers[0];
+  await ann.go('/account');
+  await ann.tap('#connect-listenbrainz');
+  await ann.fill('#url', `http://${brainz.address}`);
+  await ann.audit('connect ListenBrainz');
+  await ann.fill('#token', 'first\n');
+  await ann.says('#scrobblers', '0 sent');
+
+  brainz.token = 'second';
+  await ann.rpc('Offline/Record', { sender: 'test', number: 1, plays: [{ id: (await find('Rude Words')).id }] });
+  await until('the refusal', async () => (await connection()).state === 'needs_token');
+  await ann.go('/');
+  await ann.go('/account');
+  await ann.says('#scrobblers', 'refused the token');
+  await ann.audit('refused token');
+  await ann.tap('#scrobblers button', 'Connect again');
+  await ann.fill('#token', 'second\n');
+  await until('the play', async () => (await connection()).sent === 1);
+
+  await ann.tap('#scrobblers button', 'Disconnect');
+  await ann.tap('#confirm');
+  await ann.lacks('#scrobblers li');
 });
 
 test('a song that was listed while its folder was offline can be added once that is back', async () => {

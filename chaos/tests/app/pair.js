@@ -8,8 +8,9 @@ export const server = new Server();
 export let ann, sam;
 let browser;
 
-export async function start() {
-  await server.start();
+/** `flags` are further ones of the node. */
+export async function start(flags = {}) {
+  await server.start('', flags);
   server.claimAndScan();
   browser = await launch('chromium');
   [ann, sam] = [await Tab.open(browser, 'desktop'), await Tab.open(browser, 'phone')];

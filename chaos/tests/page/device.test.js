@@ -62,3 +62,20 @@ test('a page sends what it heard again until a node answers', async (context) =>
   const batch = { room: 'R', user: 'Sam', spans: [{ entry: 7, track: 'ab', from_ms: 0, until_ms: 20_000 }] };
   assert.deepEqual([nodes.calls[0].request, nodes.calls[1].request], [batch, batch]);
 });
+
+test('a page shows a notice of the node once', async (context) => {
+  const nodes = slowNodes();
+  const player = {};
+  const shown = [];
+  context.mock.method(globalThis, 'setTimeout', () => 0);
+  const plays = new PlayReporter(nodes, player, () => '');
+  plays.onNotice = (text) => shown.push(text);
+  plays.enter('R');
+  for (const reply of [{}, { notice: 'Connect again' }, { notice: 'Connect again' }, { notice: '' }]) {
+    player.onHeard({ entry: 7, track: 'ab', from_ms: 0, until_ms: 50 });
+    plays.enter('R');
+    nodes.last('Record').resolve(reply);
+    await settled();
+  }
+  assert.deepEqual(shown, ['Connect again']);
+});

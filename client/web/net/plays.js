@@ -24,6 +24,9 @@ export class PlayReporter {
   #current = { entry: 0, ms: 0 };
   #timer = 0;
   #dueMs = Infinity;
+  #notice = '';
+  /** Gets each notice of a node once. @type {(text: string) => void} */
+  onNotice = () => {};
 
   /**
    * @param {import('./nodes.js').Nodes} nodes
@@ -68,7 +71,11 @@ export class PlayReporter {
   /** @param {import('../calls.js').Request<'Plays/Record'>} batch @param {string | null | undefined} person Who heard it. It is never sent under another login. */
   #send(batch, person) {
     if (person !== this.#nodes.person?.id) return;
-    this.#nodes.post('/web/api/Plays/Record', batch).catch((/** @type {Failure} */ failure) => {
+    const tell = ({ notice = '' }) => {
+      if (notice && notice !== this.#notice) this.onNotice(notice);
+      this.#notice = notice;
+    };
+    this.#nodes.post('/web/api/Plays/Record', batch).then(tell, (/** @type {Failure} */ failure) => {
       const isFinal = failure.outcome === 'refused' && !this.#nodes.isExpired;
       if (!isFinal) setTimeout(() => this.#send(batch, person), Math.max(RETRY_MS, failure.wait_ms ?? 0));
     });

@@ -17,6 +17,7 @@ import { showShortcuts } from '../player/shortcuts.js';
 import { inviteList } from '../room/invite.js';
 import { appPasswords } from './app-passwords.js';
 import { loginMethods } from './methods.js';
+import { scrobbling } from './scrobbling.js';
 
 const LINK_DAYS = 7;
 
@@ -59,6 +60,7 @@ export function accountView() {
     section('Privacy', null, h('div', 'group', later(privacy))),
     hasAccount() && section('Logged-in devices', null, later(devices), connectDevice()),
     hasAccount() && appPasswords(),
+    hasAccount() && scrobbling(),
     hasAccount() &&
       section(
         'Invitations',
