@@ -63,6 +63,7 @@ pub(crate) use verbs::playlists::{
 pub(crate) use verbs::podcasts::{PlayEpisodeArgs, PodcastArgs, PodcastVerb};
 pub(crate) use verbs::radio::{MixArgs, RadioArgs, RadioVerb, SimilarArgs};
 pub(crate) use verbs::rows::{MoveRow, OrderVerb, row};
+pub(crate) use verbs::scrobble::ScrobbleVerb;
 pub use verbs::{
     AddArgs, BackupArgs, BackupPlace, BackupVerb, CalibrateArgs, CertsArgs, ClusterVerb,
     HistoryArgs, JoinArgs, LevelVerb, LookArgs, MoveArgs, QueueArgs, RoomArg, RoomsArgs, RuleVerb,

@@ -37,6 +37,7 @@ mod reorder;
 mod repeat;
 mod rooms;
 mod rules;
+mod scrobble;
 mod search;
 mod shell;
 mod titles;
@@ -115,6 +116,7 @@ async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), 
         AnyVerb::AppPassword { verb } => {
             Box::pin(people::app_passwords::run(&typed.logged_in(), verb)).await
         }
+        AnyVerb::Scrobble { verb } => scrobble::run(&typed.logged_in(), verb).boxed_local().await,
         AnyVerb::CodeLogin(it) => people::code_login::run(typed, it.device).boxed_local().await,
         AnyVerb::RemoveMachine(it) => {
             cluster::members::remove_machine(&typed.logged_in(), &it.machine, it.force, output)

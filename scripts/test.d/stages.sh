@@ -31,6 +31,15 @@ need_sound_servers() {
     unpack_server pulseaudio
 }
 
+# Maloja needs Python 3.12, which Debian 12 lacks.
+need_maloja() {
+    local home=$target/tools/maloja
+    [ ! -x "$home/bin/maloja" ] || return 0
+    [ -x "$home/bin/pip" ] || micromamba create -qy -p "$home" -c conda-forge python=3.12 pip ||
+        die "could not install Python 3.12 with micromamba"
+    "$home/bin/pip" install --quiet --disable-pip-version-check malojaserver==3.2.9 || die "pip could not install Maloja"
+}
+
 # prepare STAGE: gets what the stage needs. Stages that are scripts of their own do so themselves.
 prepare() {
     # The programs of an earlier build need these libraries too.
@@ -59,6 +68,7 @@ prepare() {
         unpack_server snapserver
         python_packages numpy==2.2.6
         ;;
+    maloja) install ffmpeg iproute2 python3; need_maloja ;;
     ignored)
         prepare web
         need_sound_servers
@@ -231,6 +241,12 @@ stage_demo() { JAM_BIN=$bin scripts/demo --headless; }
 stage_speakers() {
     unshare --net true 2>/dev/null || { skip "the stage speakers" "needs root and network namespaces"; return; }
     JAM_BIN=$bin PYTHONPATH=scripts/bench.d "${venv:?}/bin/python" -B chaos/tests/speakers/test_speakers.py
+}
+
+stage_maloja() {
+    scripts/test.d/isolate true 2>/dev/null || { skip "the stage maloja" "needs network namespaces"; return; }
+    JAM_BIN=$bin MALOJA=$target/tools/maloja/bin/maloja scripts/test.d/isolate \
+        python3 -B -m unittest discover --verbose --start-directory chaos/tests/scrobbling
 }
 
 stage_all_scenarios() {

@@ -44,7 +44,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         &["join", "listen", "here", "speakers", "bridge", "volume", "outputs", "calibrate"],
     ),
     ("Offline commands", &["download", "downloads"]),
-    ("History commands", &["recent", "stats", "friends", "privacy", "report"]),
+    ("History commands", &["recent", "stats", "friends", "privacy", "scrobble", "report"]),
     (
         "Queue commands",
         &[

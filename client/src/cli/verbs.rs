@@ -25,7 +25,9 @@ pub(super) mod podcasts;
 pub(super) mod radio;
 mod remove_machine;
 pub(super) mod rows;
+mod royalties;
 mod rules;
+pub(super) mod scrobble;
 
 use std::path::PathBuf;
 

@@ -123,6 +123,10 @@ impl Device {
         let look = listener.look();
         self.plays.iter_mut().for_each(|plays| plays.step(listener, &look));
         self.positions.iter_mut().for_each(|positions| positions.step(listener, &look));
+        if let Some(notice) = self.plays.as_mut().and_then(PlayReporter::take_notice) {
+            let event = json!({"event": "notice", "message": notice});
+            self.lines.push(if self.is_json { event.to_string() } else { text::clean(&notice) });
+        }
         let Some(speaker) = &mut self.speaker else { return };
         if let Err(failure) = speaker.step(listener, &look) {
             let line = if self.is_json {

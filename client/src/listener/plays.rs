@@ -29,7 +29,10 @@ const UNSENT_MAX: usize = 10_000;
 pub struct PlayReporter {
     unsent: Vec<wire::HeardSpan>,
     due: Option<Instant>,
-    sending: JoinSet<()>,
+    /// Each ends with the node's notice for the listener, which is usually empty.
+    sending: JoinSet<String>,
+    last_notice: String,
+    untold_notice: Option<String>,
     /// The time of the last snapshot and the player's total silence in ns, if the player was audible then.
     audible: Option<(SharedTime, i64)>,
     /// The entry that was heard last.
@@ -63,10 +66,20 @@ impl PlayReporter {
         if !self.unsent.is_empty() && (!has_sound || status.state != PlayerState::Playing) {
             self.send_within(Duration::ZERO);
         }
-        self.sending.try_join_next();
+        if let Some(Ok(notice)) = self.sending.try_join_next()
+            && notice != self.last_notice
+        {
+            self.untold_notice = (!notice.is_empty()).then(|| notice.clone());
+            self.last_notice = notice;
+        }
         if self.sending.is_empty() && self.due.is_some_and(|due| due <= Instant::now()) {
             self.send(listener);
         }
+    }
+
+    /// What a node wants the listener to know. Each notice is returned once.
+    pub(crate) fn take_notice(&mut self) -> Option<String> {
+        self.untold_notice.take()
     }
 
     /// Sends the rest. The future ends when all is acknowledged or refused, and outlives the listener.
@@ -124,6 +137,7 @@ impl PlayReporter {
         let user = listener.user.clone();
         self.due = None;
         self.sending.spawn(async move {
+            let mut notice = String::new();
             for batch in spans.chunks(BATCH_SPANS_MAX) {
                 let room = room.clone();
                 let user = user.clone();
@@ -132,10 +146,14 @@ impl PlayReporter {
                     let request = request.clone();
                     async move { node.plays().record(request).await }
                 });
-                if let Err(refusal) = sent.await {
-                    tracing::debug!(why = refusal.message, "plays were not recorded");
+                match sent.await {
+                    Ok(reply) => notice = reply.notice,
+                    Err(refusal) => {
+                        tracing::debug!(why = refusal.message, "plays were not recorded")
+                    }
                 }
             }
+            notice
         });
     }
 }

@@ -9,6 +9,7 @@ import { queuePath } from '../state/deck.js';
 import { resumeRoom } from '../state/rooms.js';
 import { visit } from '../state/visit.js';
 import { fill, link } from '../ui/dom.js';
+import { toast } from '../ui/overlays.js';
 import { empty, failed, loading } from '../ui/states.js';
 import { lazy, loadAll } from './lazy.js';
 import { endedView, entryView } from './room/entry.js';
@@ -136,6 +137,7 @@ function followLink(event) {
 
 function startBackgroundWork() {
   const plays = new PlayReporter(nodes, player, () => (nodes.person ? '' : userName()));
+  plays.onNotice = toast;
   events.addEventListener('room', () => plays.enter(visit.code || null));
   const showOnLockScreen = () => {
     if (!queuePath() || player.state === 'joining') return;

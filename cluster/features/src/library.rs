@@ -5,6 +5,7 @@ pub mod catalog;
 pub mod changes;
 pub mod details;
 pub mod encodings;
+pub mod fetching;
 pub mod members;
 pub mod order;
 pub mod party;

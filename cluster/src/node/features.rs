@@ -51,6 +51,7 @@ impl Parts {
         self.open_podcasts(&changes, &joined.blobs, routes, tasks);
         let plays = self.open_listening(&changes, &joined.blobs, bridges, routes, tasks);
         let (app_passwords, relay) = self.open_apps(&changes, &sources, routes, tasks);
+        let now_playing = self.open_scrobbling(&changes, &app_passwords, routes, tasks);
         let members = Arc::new(Members::new(catalog.lists.clone()));
         let queueing = Queueing { changes, sources, members, waits: Arc::default() };
         let recommender = Recommender::new(queueing.clone());
@@ -77,6 +78,7 @@ impl Parts {
         routes.add_http(subsonic::router(subsonic::Services {
             app_passwords,
             catalog,
+            now_playing,
             playlists,
             sources: Arc::new(SourcesService { changes, sources }),
             queueing: queueing.clone(),

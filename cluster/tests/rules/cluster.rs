@@ -178,6 +178,12 @@ impl Cluster {
         self.client.net.dial(address(node).to_string()).await.ok()
     }
 
+    /// Accepts the connections to a machine that runs no node.
+    pub async fn listen_as(&self, machine: usize) -> Box<dyn jam_world::Listener> {
+        let interface = self.network.interface(machine);
+        jam_world::Net::listen(&interface, address(machine)).await.expect("a port")
+    }
+
     /// The response to a GET, with its head. It is empty if the node is down.
     pub async fn page(&self, node: usize, path: &str) -> String {
         self.http(node, &format!("GET {path}"), "", "").await

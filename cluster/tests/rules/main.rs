@@ -25,3 +25,4 @@ mod idle_rooms;
 mod pages;
 mod polling;
 mod presence;
+mod scrobbling;

@@ -14,6 +14,8 @@ pub mod lyrics;
 pub mod names;
 pub mod settings;
 #[doc(hidden)]
+pub mod shares;
+#[doc(hidden)]
 pub mod stations;
 pub mod table;
 

@@ -11,6 +11,7 @@ use crate::level::FeatureLevel;
 use crate::library::radio::Radio;
 use crate::library::{AccountRegions, Positions, RoomLibraries};
 use crate::people::AppPasswords;
+use crate::plays::scrobbling::Scrobbling;
 use crate::wire::log::v1 as log;
 
 /// A change, bound to the code that applies it.
@@ -48,6 +49,7 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
         Kind::RemoveItems(it) => to_library(Catalog::RemoveItems(it)),
         Kind::CreateAppPassword(it) => to::<AppPasswords>(app_passwords::Change::Create(it)),
         Kind::RevokeAppPassword(id) => to::<AppPasswords>(app_passwords::Change::Revoke(*id)),
+        Kind::ChangeScrobbling(it) => to::<Scrobbling>(it),
         Kind::QueueItem(it) => to::<RoomLibraries>(cursors::Change::Queue(it)),
         Kind::Refill(it) => to::<RoomLibraries>(cursors::Change::Refill(it)),
         Kind::ChangeRoom(it) => to::<RoomLibraries>(cursors::Change::Configure(it)),

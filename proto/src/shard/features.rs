@@ -21,6 +21,7 @@ pub(super) mod orders;
 pub(super) mod positions;
 pub(super) mod radio;
 mod regions;
+mod scrobbling;
 pub(super) mod wishes;
 
 use self::export::Field;
@@ -34,6 +35,7 @@ use crate::level::FeatureLevel;
 use crate::library::radio::Radio;
 use crate::library::{AccountRegions, Positions, RoomLibraries};
 use crate::people::AppPasswords;
+use crate::plays::scrobbling::Scrobbling;
 use crate::wire::log::v1 as log;
 
 /// All that the shard needs from a feature. The functions take the shard rather than `self`, because most features also read
@@ -73,6 +75,7 @@ pub(super) struct Features {
     pub orders: orders::RoomOrders,
     pub evenings: evenings::Evenings,
     pub wishes: wishes::WishLists,
+    pub scrobbling: Scrobbling,
     pub deferred: deferred::DeferredTracks,
     pub guest_access: guest_access::GuestAccess,
 }
@@ -80,6 +83,7 @@ pub(super) struct Features {
 /// Every feature, in the order of their fields in an export.
 const ALL: &[Hooks] = &[
     Hooks::of::<AppPasswords>(),
+    Hooks::of::<Scrobbling>(),
     Hooks::of::<Positions>(),
     Hooks::of::<Radio>(),
     Hooks::of::<RoomLibraries>(),

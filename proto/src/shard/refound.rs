@@ -82,6 +82,7 @@ impl Shard {
 }
 
 fn end_logins(wire: &mut log::ShardSnapshot) {
+    wire.scrobbling.iter_mut().for_each(crate::plays::scrobbling::drop_secrets);
     for inbox in wire.playlists.iter_mut().flat_map(|lists| &mut lists.inboxes) {
         inbox.invitations.clear();
     }

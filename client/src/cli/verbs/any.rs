@@ -20,6 +20,7 @@ use super::podcasts::PodcastArgs;
 use super::radio::RadioVerb;
 use super::remove_machine::RemoveMachine;
 use super::rows::OrderVerb;
+use super::scrobble::ScrobbleVerb;
 use super::{Verb, aliases};
 
 #[derive(Subcommand, Debug)]
@@ -42,6 +43,12 @@ pub(crate) enum AnyVerb {
     AppPassword {
         #[command(subcommand)]
         verb: Option<AppPasswordVerb>,
+    },
+    /// Send your plays to ListenBrainz or Last.fm
+    #[command(after_help = "Examples:\n  jam scrobble connect listenbrainz\n  jam scrobble")]
+    Scrobble {
+        #[command(subcommand)]
+        verb: Option<ScrobbleVerb>,
     },
     /// Search the library, best match first
     #[command(
@@ -179,6 +186,7 @@ impl AnyVerb {
             Self::Machines(_) | Self::RemoveMachine(_) | Self::CodeLogin(_) => true,
             Self::Bridge(args) => args.changes_something(),
             Self::AppPassword { verb } => !matches!(verb, None | Some(AppPasswordVerb::List)),
+            Self::Scrobble { verb } => !matches!(verb, None | Some(ScrobbleVerb::List)),
             Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),
             Self::KeyedBackup(it) => Verb::Cluster(it.verb.clone()).changes_something(),

@@ -142,7 +142,7 @@ pub(crate) enum SpeakersVerb {
 pub(crate) enum ReportVerb {
     /// Print the set list with ISRC, seconds and listeners, or split a sum among rights holders
     #[command(
-        after_help = "Examples:\n  jam report plays \"Friday night\" --from 12h\n  jam report plays --from yesterday\n  jam report plays --from 2026-12-01 --to 2026-12-31 --csv > plays.csv\n  jam report plays --from 2026 --to 2026 --pool 250.00"
+        after_help = "Examples:\n  jam report plays \"Friday night\" --from 12h\n  jam report plays --from yesterday\n  jam report plays --from 2026-12-01 --to 2026-12-31 --csv > plays.csv\n  jam report plays --from 2026 --to 2026 --pool 250.00\n  jam report plays --from 2026-12 --to 2026-12 --pool 250 --daily-cap 3 --per-listener --shares shares.csv"
     )]
     Plays(ReportArgs),
 }
@@ -160,6 +160,8 @@ pub(crate) struct ReportArgs {
     /// Split this sum by share of plays among labels, or artists where a song has no label
     #[arg(long, value_name = "AMOUNT", value_parser = values::cents, allow_negative_numbers = true)]
     pub pool: Option<u64>,
+    #[command(flatten)]
+    pub royalties: super::royalties::RoyaltyArgs,
 }
 
 #[derive(Args, Debug)]
@@ -170,7 +172,7 @@ pub(crate) struct PeriodArgs {
     /// The end, in the same forms; that day, month or year is included
     #[arg(long, value_name = "WHEN", value_parser = values::when)]
     to: Option<String>,
-    /// Read and print dates in this zone: a name such as Europe/Berlin, or `local` [default: local, but UTC for --json, --csv and --pool]
+    /// Read and print dates in this zone: a name such as Europe/Berlin, or `local` [default: local, but UTC for --json, --csv, --pool and --daily-cap]
     #[arg(long, aliases = ["timezone", "tz"], value_name = "ZONE", value_parser = values::time_zone)]
     pub time_zone: Option<TimeZone>,
 }

@@ -26,6 +26,7 @@ use super::view::View;
 use crate::services::app_passwords::AppPasswords;
 use crate::services::relay::RelayService;
 use crate::services::rooms::RoomsService;
+use crate::services::scrobbling::NowPlaying;
 
 /// Answers that are built at one time. This bounds their memory, and the CPU time that they take from the music.
 const BUILT_AT_ONCE: usize = 3;
@@ -36,6 +37,7 @@ pub(super) type Reply = Result<Response, Failure>;
 pub struct Services {
     pub app_passwords: Arc<AppPasswords>,
     pub catalog: Arc<CatalogService>,
+    pub now_playing: NowPlaying,
     pub playlists: Arc<PlaylistService>,
     pub sources: Arc<dyn sources_server::Sources>,
     pub queueing: Queueing,
