@@ -45,7 +45,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ),
     ("Live sound commands", &["live"]),
     ("Offline commands", &["download", "downloads"]),
-    ("History commands", &["recent", "stats", "friends", "privacy", "report"]),
+    ("History commands", &["recent", "stats", "friends", "privacy", "scrobble", "report"]),
     (
         "Queue commands",
         &[

@@ -26,9 +26,11 @@ pub(super) mod podcasts;
 pub(super) mod radio;
 mod remove_machine;
 pub(super) mod rows;
+mod royalties;
 mod rules;
 pub(super) mod schedule;
 pub(super) mod stations;
+pub(super) mod scrobble;
 
 use std::path::PathBuf;
 

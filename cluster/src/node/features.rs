@@ -61,6 +61,7 @@ impl Parts {
         let (app_passwords, relay) = self.open_apps(&changes, &sources, routes, tasks);
         let stations = FetchStations::new(changes.clone(), self.fetcher.clone(), live_relay);
         tasks.spawn(self.leader(joined.group).repeat(stations));
+        let now_playing = self.open_scrobbling(&changes, &app_passwords, routes, tasks);
         let members = Arc::new(Members::new(catalog.lists.clone()));
         let queueing = Queueing { changes, sources, members, waits: Arc::default() };
         let recommender = Recommender::new(queueing.clone());
@@ -93,6 +94,7 @@ impl Parts {
         routes.add_http(subsonic::router(subsonic::Services {
             app_passwords,
             catalog,
+            now_playing,
             playlists,
             sources: Arc::new(SourcesService { changes, sources }),
             stations,

@@ -29,3 +29,4 @@ mod presence;
 mod schedules;
 mod station_streams;
 mod stations;
+mod scrobbling;

@@ -18,6 +18,8 @@ pub mod names;
 pub mod nsp;
 pub mod settings;
 #[doc(hidden)]
+pub mod shares;
+#[doc(hidden)]
 pub mod stations;
 pub mod table;
 

@@ -24,6 +24,7 @@ pub(super) mod radio;
 mod regions;
 pub(super) mod schedules;
 pub(super) mod stations;
+mod scrobbling;
 pub(super) mod wishes;
 
 use self::export::Field;
@@ -37,6 +38,7 @@ use crate::level::FeatureLevel;
 use crate::library::radio::Radio;
 use crate::library::{AccountRegions, Positions, RoomLibraries};
 use crate::people::AppPasswords;
+use crate::plays::scrobbling::Scrobbling;
 use crate::wire::log::v1 as log;
 
 /// All that the shard needs from a feature. The functions take the shard rather than `self`, because most features also read
@@ -79,6 +81,7 @@ pub(super) struct Features {
     pub wishes: wishes::WishLists,
     pub stations: stations::StationLists,
     pub schedules: schedules::Schedules,
+    pub scrobbling: Scrobbling,
     pub deferred: deferred::DeferredTracks,
     pub guest_access: guest_access::GuestAccess,
 }
@@ -86,6 +89,7 @@ pub(super) struct Features {
 /// Every feature, in the order of their fields in an export.
 const ALL: &[Hooks] = &[
     Hooks::of::<AppPasswords>(),
+    Hooks::of::<Scrobbling>(),
     Hooks::of::<Positions>(),
     Hooks::of::<Radio>(),
     Hooks::of::<RoomLibraries>(),

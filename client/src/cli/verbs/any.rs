@@ -23,6 +23,7 @@ use super::remove_machine::RemoveMachine;
 use super::rows::OrderVerb;
 use super::schedule::ScheduleVerb;
 use super::stations::StationArgs;
+use super::scrobble::ScrobbleVerb;
 use super::{Verb, aliases};
 
 #[derive(Subcommand, Debug)]
@@ -50,6 +51,12 @@ pub(crate) enum AnyVerb {
     AppPassword {
         #[command(subcommand)]
         verb: Option<AppPasswordVerb>,
+    },
+    /// Send your plays to ListenBrainz or Last.fm
+    #[command(after_help = "Examples:\n  jam scrobble connect listenbrainz\n  jam scrobble")]
+    Scrobble {
+        #[command(subcommand)]
+        verb: Option<ScrobbleVerb>,
     },
     /// Search the library, best match first
     #[command(
@@ -196,6 +203,7 @@ impl AnyVerb {
             Self::Bridge(args) => args.changes_something(),
             Self::Live(args) => !args.inputs,
             Self::AppPassword { verb } => !matches!(verb, None | Some(AppPasswordVerb::List)),
+            Self::Scrobble { verb } => !matches!(verb, None | Some(ScrobbleVerb::List)),
             Self::Offline(verb) => verb.changes_something(),
             Self::Core(verb) => verb.changes_something(),
             Self::KeyedBackup(it) => Verb::Cluster(it.verb.clone()).changes_something(),
