@@ -65,8 +65,8 @@ pub(crate) use verbs::podcasts::{PlayEpisodeArgs, PodcastArgs, PodcastVerb};
 pub(crate) use verbs::radio::{MixArgs, RadioArgs, RadioVerb, SimilarArgs};
 pub(crate) use verbs::rows::{MoveRow, OrderVerb, row};
 pub(crate) use verbs::schedule::{ScheduleVerb, StartArgs, TimeVerb, When};
-pub(crate) use verbs::stations::{StationArgs, StationVerb};
 pub(crate) use verbs::scrobble::ScrobbleVerb;
+pub(crate) use verbs::stations::{StationArgs, StationVerb};
 pub use verbs::{
     AddArgs, BackupArgs, BackupPlace, BackupVerb, CalibrateArgs, CertsArgs, ClusterVerb,
     HistoryArgs, JoinArgs, LevelVerb, LookArgs, MoveArgs, QueueArgs, RoomArg, RoomsArgs, RuleVerb,

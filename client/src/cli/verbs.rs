@@ -29,8 +29,8 @@ pub(super) mod rows;
 mod royalties;
 mod rules;
 pub(super) mod schedule;
-pub(super) mod stations;
 pub(super) mod scrobble;
+pub(super) mod stations;
 
 use std::path::PathBuf;
 

@@ -27,6 +27,6 @@ mod pages;
 mod polling;
 mod presence;
 mod schedules;
+mod scrobbling;
 mod station_streams;
 mod stations;
-mod scrobbling;

@@ -23,8 +23,8 @@ pub(super) mod positions;
 pub(super) mod radio;
 mod regions;
 pub(super) mod schedules;
-pub(super) mod stations;
 mod scrobbling;
+pub(super) mod stations;
 pub(super) mod wishes;
 
 use self::export::Field;

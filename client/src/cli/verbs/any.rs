@@ -22,8 +22,8 @@ use super::radio::RadioVerb;
 use super::remove_machine::RemoveMachine;
 use super::rows::OrderVerb;
 use super::schedule::ScheduleVerb;
-use super::stations::StationArgs;
 use super::scrobble::ScrobbleVerb;
+use super::stations::StationArgs;
 use super::{Verb, aliases};
 
 #[derive(Subcommand, Debug)]

@@ -105,7 +105,7 @@ fn heard_by(state: &Shard, person: PersonId, now: SharedTime) -> Option<(RoomCod
     let code = RoomCode::parse(&list.room).ok()?;
     state.may_enter(Some(person), &code).ok()?;
     let current = state.room(&code)?.at(now);
-    Some((code, current.entry.filter(|_| current.playing)?))
+    Some((code, current.entry.filter(|it| current.playing && !it.added_by.is_announcement())?))
 }
 
 fn listen_of_entry(state: &Shard, entry: &Entry) -> Option<Listen> {
