@@ -1,6 +1,7 @@
 //! Accounts, guests, devices and invites in the replicated state.
 
 mod guests;
+mod house;
 mod identities;
 mod library;
 mod members;

@@ -192,8 +192,10 @@ impl Speakers for SpeakersService {
                 account.ok_or(ApiError::from(Denial::PersonUnknown))?.id.to_wire()
             }
         };
+        let invite = hex::decode(&request.get_ref().invite)
+            .map_err(|_| ApiError::Invalid("an invite's id has 32 hex digits".into()))?;
         let share = |asked: wire::ShareSpeakerRequest| {
-            let wire::ShareSpeakerRequest { speaker, invite, withdraw, .. } = asked;
+            let wire::ShareSpeakerRequest { speaker, withdraw, .. } = asked;
             Kind::Share(ShareSpeaker { speaker, person, invite, withdraw })
         };
         self.change(request, share).await

@@ -4,7 +4,7 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
-use crate::ids::{PersonId, RoomCode};
+use crate::ids::{PersonId, RoomCode, device_label};
 use crate::shard::Shard;
 use crate::shard::speakers::Edit;
 use crate::speakers::SPEAKERS_MAX;
@@ -23,8 +23,14 @@ impl Shard {
         edit: &mut Edit<'_>,
     ) -> Result<(), Rejection> {
         let mut new = self.new_speaker(owner, device, attach, edit.now_ms())?;
-        new.house = House::id_for(owner, &new.name);
         new.is_bridge = !attach.bridged_room.is_empty();
+        if new.is_bridge {
+            // The bridges of two machines have the same default name.
+            let unnamed = AttachSpeakerRequest { name: String::new(), ..attach.clone() };
+            let login = self.new_speaker(owner, device, &unnamed, 0)?.name;
+            new.name = device_label(&format!("{login} {}", attach.name));
+        }
+        new.house = House::id_for(owner, &new.name);
         let known = self.speakers.house.get(&new.house).cloned();
         let is_same_run = known.as_ref().is_some_and(|it| it.run == new.id && it.device == device);
         if is_same_run && self.is_lent(&new.house) {
