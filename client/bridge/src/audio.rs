@@ -42,6 +42,11 @@ impl Audio {
         }
     }
 
+    /// Another sound with the same formats, and with encoders of its own.
+    pub fn sibling(&self) -> Self {
+        Self { ffmpeg: self.ffmpeg.clone(), ..Self::new(None) }
+    }
+
     pub fn offers(&self, format: Format) -> bool {
         format != Format::Mp3 || self.ffmpeg.is_some()
     }

@@ -55,7 +55,11 @@ impl Bridge {
         #[cfg(unix)]
         threads.start::<pipe::Pipe>()?;
         threads.start::<upnp::Upnp>()?;
-        let input = Input::new(context.audio.clone(), context.clock.offset_ns);
+        let input = Input::new(
+            context.audio.clone(),
+            context.public_audio.clone(),
+            context.clock.offset_ns,
+        );
         Ok((Self { context, threads }, input))
     }
 

@@ -74,7 +74,7 @@ fn create(path: &Path) -> io::Result<()> {
 }
 
 async fn write(mut pipe: Sender, context: &Context) -> io::Result<()> {
-    let mut sound = context.audio.read(Format::Wav)?;
+    let mut sound = context.public_audio.read(Format::Wav)?;
     loop {
         sound.catch_up();
         let attached = context.registry.attach(None);

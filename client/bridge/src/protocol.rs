@@ -27,7 +27,10 @@ pub(crate) trait Protocol: Sized {
 
 pub(crate) struct Context {
     pub config: Config,
+    /// For devices that were turned on.
     pub audio: Arc<Audio>,
+    /// For the stream's URLs and the pipe. It is silent while the input is private.
+    pub public_audio: Arc<Audio>,
     pub registry: Registry,
     pub clock: Clock,
     pub title: watch::Sender<String>,
@@ -52,8 +55,10 @@ impl Context {
             saved.enter(&config.room, config.is_private);
         })?;
         let ffmpeg = (config.stream || config.upnp).then(|| config.ffmpeg.clone());
+        let audio = Audio::new(ffmpeg);
         Ok(Self {
-            audio: Arc::new(Audio::new(ffmpeg)),
+            public_audio: Arc::new(audio.sibling()),
+            audio: Arc::new(audio),
             title: watch::Sender::default(),
             snapcast_port: OnceLock::new(),
             stream_port: OnceLock::new(),
@@ -131,6 +136,7 @@ impl Threads {
         self.stop.send_replace(true);
         self.stop.closed().await;
         self.context.audio.close();
+        self.context.public_audio.close();
         self.context.registry.close();
     }
 }
@@ -143,5 +149,6 @@ impl Drop for Threads {
             thread.join().ok();
         }
         self.context.audio.close();
+        self.context.public_audio.close();
     }
 }

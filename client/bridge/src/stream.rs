@@ -101,11 +101,12 @@ async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
     }
     // A renderer that reached WAV's limit by itself would seem to have been stopped.
     let limited = length == Length::Large || (renderer.is_some() && request.format == Format::Wav);
-    let mut body = Body::new(&context, &request, length, limited.then_some(LARGE_BYTES))?;
+    let audio = if renderer.is_some() { &context.audio } else { &context.public_audio };
+    let mut body = Body::new(&context, audio, &request, length, limited.then_some(LARGE_BYTES))?;
     let attached = context.registry.attach(renderer.as_deref());
     let send = async {
         socket.write_all(head.as_bytes()).await?;
-        context.audio.wait_for_backlog().await;
+        audio.wait_for_backlog().await;
         while let Some(bytes) = body.next().await? {
             timeout(TIMEOUT, socket.write_all(&bytes)).await??;
         }

@@ -6,7 +6,7 @@ use tokio::sync::watch;
 
 use super::request::Request;
 use crate::audio::opus::Ogg;
-use crate::audio::{Reader, flac, wav_header};
+use crate::audio::{Audio, Reader, flac, wav_header};
 use crate::config::{Format, Length};
 use crate::protocol::Context;
 
@@ -33,6 +33,7 @@ enum Container {
 impl Body {
     pub fn new(
         context: &Context,
+        audio: &Audio,
         request: &Request,
         length: Length,
         bytes_left: Option<u32>,
@@ -51,7 +52,7 @@ impl Body {
             }
             Format::Mp3 => (Container::Plain, None),
         };
-        let sound = context.audio.read(request.format)?;
+        let sound = audio.read(request.format)?;
         Ok(Self { sound, header, container, chunked: length == Length::Chunked, bytes_left })
     }
 
