@@ -6,6 +6,7 @@ mod controls;
 mod device;
 pub(crate) mod expelled;
 mod followed;
+pub(crate) mod house;
 pub(crate) mod keys;
 mod line;
 mod listening;
@@ -28,7 +29,7 @@ mod volume;
 use futures_util::future::OptionFuture;
 use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::ids::TrackId;
+use jam_proto::ids::{RoomCode, TrackId};
 use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -37,15 +38,17 @@ use crate::audio::{self, OutputSpec, PlayerConfig, Trims};
 use crate::cli::target::Target;
 use crate::cli::{JoinArgs, Options};
 use crate::error::Failure;
+use crate::listener::speaker::standby::{Assignment, Standby};
 use crate::listener::speaker::{Speaker, Start};
 use crate::listener::{Listener, ListenerConfig};
+use crate::net::connection::ClusterConnection;
 use crate::offline::source::Downloaded;
 use crate::print::output::Output;
 use crate::print::text;
 use crate::songs::disk::DiskCache;
 pub use controls::{Commands, Edit, Pressed, Seen, Submit};
-use device::Device;
 pub(crate) use device::Identity;
+use device::{Device, Move};
 pub use keys::RoomKey;
 use listening::Listening;
 use memory::DeviceMemory;
@@ -91,11 +94,19 @@ pub(crate) async fn join_as(
     let spec = OutputSpec::parse(args.output.as_deref().unwrap_or("default"));
     let spec = spec.map_err(|error| Failure::Usage(error.to_string()))?;
     let (user, leave_at) = (options.author()?, args.stay.map(|stay| Instant::now() + stay));
-    let mut session = Session { options, args, commands, output, spec, user, identity, leave_at };
-    let mut next = session.listen(target).await?;
-    while next.is_some() {
+    let has_moved = false;
+    let mut session =
+        Session { options, args, commands, output, spec, user, identity, leave_at, has_moved };
+    let mut departure = session.listen(target).await?;
+    while let Some(Departure { cluster, to, volume }) = departure {
         session.identity.start = Start::Silent;
-        next = session.listen(next).await?;
+        session.has_moved = true;
+        let room = match to {
+            Move::To(room) => Some(room),
+            Move::Ask => Box::pin(session.stand_by(&cluster, volume)).await?,
+        };
+        let Some(room) = room else { break };
+        departure = session.listen(Some(Target::new(options, cluster, room))).await?;
     }
     Ok(())
 }
@@ -139,11 +150,19 @@ struct Session<'a> {
     user: Author,
     identity: Identity,
     leave_at: Option<Instant>,
+    has_moved: bool,
+}
+
+/// How a player has left a room, if it goes on.
+struct Departure {
+    cluster: ClusterConnection,
+    to: Move,
+    volume: u8,
 }
 
 impl Session<'_> {
-    /// Listens to one room. Returns the next one, if it was sent there.
-    async fn listen(&self, target: Option<Target>) -> Result<Option<Target>, Failure> {
+    /// Listens to one room. Returns where the player goes next, unless it ends.
+    async fn listen(&self, target: Option<Target>) -> Result<Option<Departure>, Failure> {
         let &Self { options, args, commands, output, leave_at, .. } = self;
         let is_full = !args.headless && !args.plain && screen::can_be_full(output);
         let settings = is_full.then(|| tui::Settings::read(args)).transpose()?;
@@ -174,11 +193,15 @@ impl Session<'_> {
         } else if let Some(room) = listener.room() {
             target.used(Some(room.name()));
         }
-        let next = device.moves_to.borrow().clone();
+        let outlives = ended.as_ref().is_err_and(|failure| self.outlive(&device, failure));
+        let next = device.moves_to.borrow().clone().or(outlives.then_some(Move::Ask));
+        let volume = device.own_volume();
         let has_opened = listener.player().has_opened();
         let status = device.stop(listener).await;
         tasks.shutdown().await;
-        ended?;
+        if !outlives {
+            ended?;
+        }
         // A script must learn that nothing was played in the time of `--for`.
         let has_failed = !has_opened && leave_at.is_some_and(|at| at <= Instant::now());
         if let Some(trouble) =
@@ -190,7 +213,65 @@ impl Session<'_> {
         if !self.identity.is_host || output.is_json() || options.verbose {
             output.show_last(|| summary.to_json(&status), || summary.to_text(&status));
         }
-        Ok(next.map(|room| Target::new(options, cluster, room)))
+        Ok(next.map(|to| Departure { cluster, to, volume }))
+    }
+
+    /// Keeps a house speaker running after its room is closed, or after it is put out of a room that it was sent to. Returns
+    /// whether it does.
+    fn outlive(&self, device: &Device, failure: &Failure) -> bool {
+        let is_host = self.identity.is_host;
+        match failure.code() {
+            _ if !device.speaker.as_ref().is_some_and(Speaker::is_in_house) => return false,
+            // It stays listed, since the next room may be sent at any moment.
+            ErrorCode::RoomClosed => _ = device.moves_to.send_replace(Some(Move::Ask)),
+            // It is listed anew, or it would return to an open room.
+            ErrorCode::NotMember if self.has_moved && !is_host => {}
+            _ => return false,
+        }
+        if !is_host {
+            house::notify_closed(self.output.is_json());
+        }
+        true
+    }
+
+    /// Waits for the next room of the speaker's owner, and meanwhile plays for those who borrow it.
+    async fn stand_by(
+        &self,
+        cluster: &ClusterConnection,
+        volume: u8,
+    ) -> Result<Option<RoomCode>, Failure> {
+        let Identity { id, name, .. } = &self.identity;
+        let standby = Standby::new(cluster.directory(), *id, name, volume);
+        let start = |assignment: &Assignment| {
+            let cluster = assignment.connection(cluster);
+            let room = &assignment.room;
+            let config = self.config(&cluster, room, self.open_cache()?, assignment.volume())?;
+            Listener::start_with_output(config, cluster.directory(), true)
+        };
+        house::stand_by(&standby, start, self.leave_at, self.output.is_json()).await
+    }
+
+    fn config(
+        &self,
+        cluster: &ClusterConnection,
+        room: &RoomCode,
+        cache: DiskCache,
+        volume: u8,
+    ) -> Result<ListenerConfig, Failure> {
+        let player = PlayerConfig {
+            volume: f32::from(volume) / 100.0,
+            ..player_config(self.spec.clone(), self.args, self.options.trims()?)
+        };
+        Ok(ListenerConfig {
+            dialer: cluster.dialer().clone(),
+            cluster: cluster.id().to_vec(),
+            addresses: cluster.addresses(),
+            room: room.clone(),
+            user: self.user.to_string(),
+            cache,
+            quality: self.args.quality,
+            player,
+        })
     }
 
     fn open_cache(&self) -> Result<DiskCache, Failure> {
@@ -208,32 +289,24 @@ impl Session<'_> {
         tasks: &mut JoinSet<()>,
     ) -> Result<Listening, Failure> {
         let (Target { cluster, room, .. }, Self { options, args, spec, user, .. }) = (target, self);
-        let Identity { id, name, start, is_host, waits_for_output } = &self.identity;
+        let Identity { id, name, start, is_host, waits_for_output, is_house } = &self.identity;
         let memory = DeviceMemory::open(options, if *is_host { HOST } else { name }, args.volume)?;
         let remembered = memory.get();
-        let player = PlayerConfig {
-            volume: f32::from(remembered.volume) / 100.0,
-            ..player_config(spec.clone(), args, options.trims()?)
-        };
-        let config = ListenerConfig {
-            dialer: cluster.dialer().clone(),
-            cluster: cluster.id().to_vec(),
-            addresses: cluster.addresses(),
-            room: room.clone(),
-            user: user.to_string(),
-            cache,
-            quality: args.quality,
-            player,
-        };
+        let config = self.config(cluster, room, cache, remembered.volume)?;
         let listener = Listener::start_with_output(config, cluster.directory(), *waits_for_output)?;
         let is_json = self.output.is_json();
         // People start the other players in order to hear them. `jam host` is also started by a reboot.
         let was_silent = *is_host && remembered.is_silent && *start == Start::Sounding;
         let start = if was_silent { Start::Remote } else { *start };
         let account = options.login.as_ref().filter(|login| !login.saved().reach.as_guest);
-        let speaker = account.map(|_| Speaker::new(&listener, *id, name, remembered.volume, start));
+        let mut speaker =
+            account.map(|_| Speaker::new(&listener, *id, name, remembered.volume, start));
+        speaker.iter_mut().filter(|_| *is_house).for_each(Speaker::join_house);
         let mut device = Device::new(speaker, *spec != OutputSpec::None, memory, is_json);
-        device.restore(&listener, was_silent);
+        // The list has the volume of a house speaker that was sent here.
+        if !(*is_house && self.has_moved) {
+            device.restore(&listener, was_silent);
+        }
         let here = presence::watch(listener.nodes().clone(), room.clone(), tasks);
         let mut listening = Listening::new(listener, device, user.clone(), here, is_json);
         if *is_host {

@@ -15,6 +15,7 @@ mod founder;
 mod friends;
 mod logins;
 mod music;
+mod next_party;
 mod node;
 mod offer;
 mod party;

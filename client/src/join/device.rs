@@ -17,7 +17,7 @@ use crate::listener::plays::PlayReporter;
 use crate::listener::positions::PositionReporter;
 use crate::listener::speaker::{Speaker, Start};
 use crate::print::output::error_json;
-use crate::print::text;
+use crate::print::{speakers, text};
 
 /// How long the end waits for the last plays, and for leaving the list of speakers.
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -32,13 +32,23 @@ pub(crate) struct Identity {
     pub is_host: bool,
     /// Whether it starts even if its output is not there yet.
     pub waits_for_output: bool,
+    /// It can be shared, and outlives its rooms.
+    pub is_house: bool,
+}
+
+/// Why a speaker leaves its room and stays listed.
+#[derive(Clone)]
+pub(super) enum Move {
+    /// It was sent the sound of another room.
+    To(RoomCode),
+    /// A house speaker asks the cluster where it belongs now.
+    Ask,
 }
 
 pub(super) struct Device {
     /// `None` without an account.
     pub speaker: Option<Speaker>,
-    /// Set when it was sent the sound of another room.
-    pub moves_to: watch::Sender<Option<RoomCode>>,
+    pub moves_to: watch::Sender<Option<Move>>,
     /// `None` without an output.
     plays: Option<PlayReporter>,
     positions: Option<PositionReporter>,
@@ -47,6 +57,8 @@ pub(super) struct Device {
     memory: DeviceMemory,
     /// What was last said: whether it sounds, and which others do.
     told: (bool, Vec<String>),
+    /// When the last known takeover happened, or 0. `None` before the first list, whose takeover is no news.
+    takeover_ms: Option<i64>,
     lines: Vec<String>,
     is_json: bool,
 }
@@ -59,11 +71,18 @@ impl Identity {
             start,
             is_host: false,
             waits_for_output: true,
+            is_house: false,
         }
     }
 
-    pub fn of_host(waits_for_output: bool) -> Self {
-        Self { is_host: true, waits_for_output, ..Self::new(None, Start::Sounding) }
+    pub fn of_host(id: u64, waits_for_output: bool) -> Self {
+        Self {
+            id,
+            is_host: true,
+            waits_for_output,
+            is_house: true,
+            ..Self::new(None, Start::Sounding)
+        }
     }
 }
 
@@ -82,6 +101,7 @@ impl Device {
             positions: has_output.then(PositionReporter::default),
             volume: Volume::new(memory.get().volume),
             memory,
+            takeover_ms: None,
             lines: Vec::new(),
             is_json,
         }
@@ -97,6 +117,11 @@ impl Device {
                 speaker.set_level(speaker.id().to_owned(), (self.volume.percent, true));
             }
         }
+    }
+
+    /// This device's own volume, as it is remembered.
+    pub fn own_volume(&self) -> u8 {
+        self.memory.get().volume
     }
 
     fn remember(&self) {
@@ -132,10 +157,26 @@ impl Device {
             };
             self.lines.push(line);
         }
+        if speaker.left_at_ms().is_some() {
+            self.moves_to.send_replace(Some(Move::Ask));
+            return;
+        }
+        if speaker.list().revision > 0 {
+            let takeover = speaker.list().takeover.as_ref();
+            let known_ms = self.takeover_ms.replace(takeover.map_or(0, |it| it.at_ms));
+            if let Some(new) = takeover.filter(|it| known_ms.is_some_and(|ms| ms != it.at_ms)) {
+                let event = json!({"event": "takeover", "speaker": new.speaker, "by": new.by});
+                self.lines.push(if self.is_json {
+                    event.to_string()
+                } else {
+                    speakers::takeover(new)
+                });
+            }
+        }
         if let Some((asked, room)) = speaker.asked_room().zip(look.room)
             && asked != *room.code()
         {
-            self.moves_to.send_replace(Some(asked));
+            self.moves_to.send_replace(Some(Move::To(asked)));
         }
         let now = (speaker.sounds(), speaker.others().map(|it| it.name.clone()).collect());
         if now != self.told && !speaker.is_taking() {
@@ -143,6 +184,11 @@ impl Device {
             let event = json!({"event": "speakers", "sounds": self.told.0, "others": self.told.1});
             self.lines.push(if self.is_json { event.to_string() } else { self.whereabouts() });
         }
+    }
+
+    /// Adds a refusal to what there is to tell.
+    pub fn refuse(&mut self, why: &str) {
+        self.lines.push(format!("! {why}"));
     }
 
     /// What there is to tell since the last call.

@@ -1,6 +1,8 @@
 //! A listener as one of an account's speakers: it stays listed, takes part in hand-offs, and obeys the remote volume.
 
+pub(crate) mod away;
 mod handoff;
+pub(crate) mod standby;
 
 use std::collections::VecDeque;
 use std::future::pending;
@@ -20,6 +22,7 @@ use crate::error::call_error::CallError;
 use crate::net::connection::NodeClient;
 pub(crate) use handoff::Level;
 use handoff::{Handoff, Ready, Request};
+use standby::{Assignment, Standby};
 
 /// How often a speaker that wants the sound checks whether its player is ready.
 const READY_POLL: Duration = Duration::from_millis(10);
@@ -102,6 +105,32 @@ impl Speaker {
             paused_until: Instant::now(),
             started: Instant::now(),
         }
+    }
+
+    /// Offers it as a house speaker. Call this before the first step.
+    pub(crate) fn join_house(&mut self) {
+        self.handoff.own.is_house = true;
+    }
+
+    /// The speaker of a listener that was just started for an assignment.
+    fn away(listener: &Listener, standby: &Standby, assignment: &Assignment) -> Self {
+        let mut speaker = Self::new(listener, 0, "", assignment.volume(), Start::Silent);
+        let room = assignment.room.to_string();
+        let volume = assignment.row.volume;
+        speaker.handoff.own = wire::AttachSpeakerRequest { room, volume, ..standby.own.clone() };
+        speaker.handoff.is_away = true;
+        speaker.handoff.is_borrowed = assignment.row.is_borrowed;
+        speaker
+    }
+
+    /// Whether the cluster has listed it as a house speaker.
+    pub(crate) fn is_in_house(&self) -> bool {
+        self.handoff.row().is_some_and(|row| !row.house.is_empty())
+    }
+
+    /// When its sound ends here, if the cluster has moved it to another room or person.
+    pub(crate) fn left_at_ms(&self) -> Option<i64> {
+        self.handoff.departed().map(|row| row.at_ms)
     }
 
     /// Returns when there is something to do. Cancel safe.
@@ -195,6 +224,11 @@ impl Speaker {
 
     /// Gives the sound of this room to a speaker, which may be this one. With `also`, the others go on.
     pub fn send(&mut self, id: &str, also: bool) {
+        self.send_or_take_over(id, also, false);
+    }
+
+    /// As [`Self::send`]. With `take_over`, it interrupts somebody else who is using that speaker.
+    pub(crate) fn send_or_take_over(&mut self, id: &str, also: bool, take_over: bool) {
         self.has_input = true;
         if id == self.id() {
             self.handoff.take_when_ready = Some(also);
@@ -202,7 +236,7 @@ impl Speaker {
             let speaker = id.to_owned();
             let room = self.handoff.own.room.clone();
             let request = request_id();
-            let send = wire::SendSoundRequest { speaker, room, also, request, take_over: false };
+            let send = wire::SendSoundRequest { speaker, room, also, request, take_over };
             self.waiting.push_back(Request::Send(send));
         }
     }

@@ -159,6 +159,13 @@ impl ClusterConnection {
         copy
     }
 
+    /// A copy whose new connections are those of a borrowed speaker. They reach its borrower's room, and no other one.
+    pub(crate) fn for_speaker(&self, run: &str) -> Self {
+        let mut copy = self.clone();
+        copy.dialer.speaker = run.parse().ok();
+        copy
+    }
+
     /// Switches to the listener's connection to its home node. Returns false if there is none.
     pub(crate) fn use_home(&mut self) -> bool {
         let Some(home) = self.directory.as_ref().and_then(|nodes| nodes.home()) else {

@@ -109,8 +109,11 @@ async fn a_bridge_listens_only_with_a_device_and_logs_neither_operations_nor_its
     let ann = register(&cluster, "ann").await;
     ann.done(&["create", "Home"]).await;
     let applied = async || cluster.status(1).await.expect("a status").nodes[0].applied;
-    let before = applied().await;
+    let unlisted = applied().await;
     let _bridge = start_bridge(&ann, "Home").await;
+    // Its only operation lists it as a house speaker.
+    let listed = async || Some(applied().await).filter(|now| *now > unlisted);
+    let before = wait("the bridge's entry", listed).await;
     let old = wav_url(&ann).await;
     let shows = async |device: Value| {
         let shown = async || ann.done(&["status"]).await["listeners"][0]["device"].clone();

@@ -33,12 +33,12 @@ pub(crate) enum ListeningVerb {
     },
     /// Move your music to this device, or to another one
     #[command(
-        after_help = "Examples:\n  jam here\n  jam here --also\n  jam here --on kitchen\n\nWithout a room, it takes the one that you are listening to, or else your personal room."
+        after_help = "Examples:\n  jam here\n  jam here --also\n  jam here --on kitchen\n  jam here \"Friday night\" --on kitchen --take-over\n\nWithout a room, it takes the one that you are listening to, or else your personal room."
     )]
     Here(HereArgs),
-    /// List your running players, and which of them are playing
+    /// List and share your speakers, and see which of them are playing
     #[command(
-        after_help = "Examples:\n  jam speakers\n  jam speakers stop kitchen\n  jam speakers cap 2"
+        after_help = "Examples:\n  jam speakers\n  jam speakers stop kitchen\n  jam speakers share kitchen ben\n  jam speakers cap 2"
     )]
     Speakers {
         #[command(subcommand)]
@@ -120,6 +120,9 @@ pub(crate) struct HereArgs {
     /// Send the sound to this running player from `jam speakers`, and exit
     #[arg(long, value_name = "NAME")]
     pub on: Option<String>,
+    /// Take a shared speaker from the person who is using it, without a question
+    #[arg(long, requires = "on")]
+    pub take_over: bool,
 }
 
 #[derive(Subcommand, Debug)]
@@ -127,6 +130,37 @@ pub(crate) enum SpeakersVerb {
     /// Silence one of your speakers; it keeps running
     #[command(after_help = "Example:\n  jam speakers stop kitchen")]
     Stop {
+        /// Its name or id
+        name: String,
+    },
+    /// Let other accounts play on your `jam host`, headless player or bridge
+    #[command(
+        after_help = "Examples:\n  jam speakers share kitchen ben cleo\n  jam speakers share kitchen --invite LINK     a link from `jam people invite`"
+    )]
+    Share {
+        /// Its name or id
+        name: String,
+        /// The names of the accounts
+        #[arg(required_unless_present = "invite", value_name = "ACCOUNT")]
+        accounts: Vec<String>,
+        /// Share it with each account that is registered with this link
+        #[arg(long, value_name = "LINK", conflicts_with = "accounts")]
+        invite: Option<String>,
+    },
+    /// Stop sharing a speaker; its borrower loses it at once
+    #[command(
+        after_help = "Examples:\n  jam speakers unshare kitchen ben\n  jam speakers unshare kitchen\n\nFor somebody else's speaker, this gives up your own share."
+    )]
+    Unshare {
+        /// Its name or id
+        name: String,
+        /// The names of the accounts [default: all, and open invites]
+        #[arg(value_name = "ACCOUNT")]
+        accounts: Vec<String>,
+    },
+    /// Take your speaker back from the person who is using it
+    #[command(after_help = "Example:\n  jam speakers take-back kitchen")]
+    TakeBack {
         /// Its name or id
         name: String,
     },

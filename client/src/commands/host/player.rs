@@ -1,18 +1,22 @@
 //! Plays the party on this machine. Whatever happens to the player, its room or its account, the node keeps running.
 
+use std::convert::Infallible;
+use std::future::pending;
 use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::OptionFuture;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::ids::RoomCode;
+use jam_proto::people::Denial;
 use jam_world::system;
 use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::folder::Folder;
 use super::party::{Link, Party};
-use super::{banner, music, node, quorum, speakers, watch};
+use super::{banner, music, next_party, node, quorum, speakers, watch};
 use crate::cli::{HostArgs, JoinArgs, Options, RoomArg};
 use crate::commands::{for_join, podcasts};
 use crate::error::Failure;
@@ -44,12 +48,15 @@ pub(super) struct Player<'a> {
     leave_at: Option<Instant>,
     /// The failure that was reported last.
     reported: Option<ErrorCode>,
+    /// The id of this machine's speaker.
+    speaker: u64,
 }
 
 impl<'a> Player<'a> {
     pub fn new(local: &'a Options, args: &'a HostArgs, folder: &'a Folder) -> Self {
         let (has_opened, has_started_music, leave_at, reported) = Default::default();
-        Self { local, args, folder, has_opened, has_started_music, leave_at, reported }
+        let speaker = rand::random();
+        Self { local, args, folder, has_opened, has_started_music, leave_at, reported, speaker }
     }
 
     /// Plays until a key, a signal or `--for` ends it. Only a wrong command line is an error.
@@ -89,25 +96,72 @@ impl<'a> Player<'a> {
         }
         self.has_opened = true;
         self.start_timer();
-        let mut playing = pin!(play(&party, self.leave_at));
-        let start_music = async {
-            if !self.has_started_music {
-                let away = music::start(&party).await;
-                self.has_started_music = true;
-                music::report_returns(&party, away).await;
-            }
-        };
-        let background = async { tokio::join!(watch::run(&party, link), start_music).0 };
-        let tell = async |text: String| banner::notice(&party.user, "podcasts", &text).await;
+        let user = party.user.clone();
+        let room = party.room.clone();
+        let mut playing = pin!(play(self.args, &user, room, self.speaker, self.leave_at));
+        let tell = async |text: String| banner::notice(&user, "podcasts", &text).await;
         tokio::select! {
             ended = &mut playing => ended,
-            never = background => match never {},
-            never = speakers::run(&party).boxed_local() => match never {},
-            never = podcasts::keep_refreshing(&party.user, tell) => match never {},
+            never = self.follow_parties(party, link).boxed_local() => match never {},
+            never = podcasts::keep_refreshing(&user, tell) => match never {},
             () = end.recv() => {
                 // The player has received the same signal.
                 let _ = timeout(STOP_TIMEOUT, playing).await;
                 Ok(())
+            }
+        }
+    }
+
+    /// Runs beside the player, which goes on from one party to the next without a break.
+    async fn follow_parties(&mut self, mut party: Party<'a>, mut link: Link) -> Infallible {
+        loop {
+            let next = tokio::select! {
+                next = self.await_next_party(&party, link).boxed_local() => next,
+                never = speakers::run(&party).boxed_local() => match never {},
+            };
+            (party, link) = next;
+            self.reported = None;
+            if let Err(failure) = banner::welcome(&party, &link).await {
+                self.report(&failure).await;
+            }
+        }
+    }
+
+    /// Looks after a party until its room is closed, and then opens the next one.
+    async fn await_next_party(&mut self, party: &Party<'a>, link: Link) -> (Party<'a>, Link) {
+        let speaker = self.speaker;
+        let start_music = async {
+            if !self.has_started_music {
+                let away = music::start(party).await;
+                self.has_started_music = true;
+                music::report_returns(party, away).await;
+            }
+            pending::<Infallible>().await
+        };
+        tokio::select! {
+            () = watch::run(party, link, speaker) => {}
+            never = start_music => match never {},
+        }
+        let is_joined = self.folder.state().is_joined;
+        self.reported = Some(ErrorCode::RoomClosed);
+        if is_joined {
+            let closed = Failure::refused(ErrorCode::RoomClosed, Denial::RoomClosed.to_string());
+            self.report(&closed).await;
+        } else {
+            self.has_started_music = false;
+            next_party::announce_close(party).await;
+        }
+        loop {
+            let opened = match is_joined {
+                true => self.open(REFUSED_PAUSE).await,
+                false => match next_party::adopt(party, speaker).await {
+                    Ok(()) => self.open(Duration::ZERO).await,
+                    Err(failure) => Err(failure),
+                },
+            };
+            match opened {
+                Ok(next) => return next,
+                Err(failure) => tracing::debug!(%failure, "there is no next party yet"),
             }
         }
     }
@@ -159,8 +213,13 @@ impl<'a> Player<'a> {
 }
 
 /// Listens to the room on this machine. The plain display leaves the QR code on the screen.
-async fn play(party: &Party<'_>, leave_at: Option<Instant>) -> Result<(), Failure> {
-    let Party { args, user, room, .. } = party;
+async fn play(
+    args: &HostArgs,
+    user: &Options,
+    room: RoomCode,
+    speaker: u64,
+    leave_at: Option<Instant>,
+) -> Result<(), Failure> {
     let listen = async |output: Option<String>, waits_for_output: bool| {
         let args = JoinArgs {
             room: RoomArg::named(room.to_string()),
@@ -179,7 +238,7 @@ async fn play(party: &Party<'_>, leave_at: Option<Instant>) -> Result<(), Failur
             trace: None,
             cache_mb: args.cache_mb,
         };
-        let identity = Identity::of_host(waits_for_output);
+        let identity = Identity::of_host(speaker, waits_for_output);
         join_as(user, None, &args, identity, for_join(), user.output()).await
     };
     let failure = match listen(args.output.clone(), false).await {

@@ -1,16 +1,17 @@
 //! What `jam host` looks after while the party runs.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
+use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_world::system::Awake;
 use tokio::time::{Instant, sleep};
 
-use super::banner;
 use super::friends::Presence;
 use super::party::{Link, Party};
+use super::{banner, next_party};
 use crate::cli::Options;
+use crate::commands::View;
 use crate::error::Failure;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -23,16 +24,24 @@ struct Watch<'a> {
     /// `None`: a guest has arrived, or the hint was given.
     hint_at: Option<Instant>,
     presence: Presence,
+    /// The id of this machine's speaker.
+    speaker: u64,
 }
 
-pub(super) async fn run(party: &Party<'_>, link: Link) -> Infallible {
+/// Returns when the party's room is closed.
+pub(super) async fn run(party: &Party<'_>, link: Link, speaker: u64) {
     let hint_at = Instant::now().checked_add(party.args.hint_after);
     let hint_at = hint_at.filter(|_| !party.args.listen.ip().is_loopback());
-    let mut watch = Watch { party, link, awake: None, hint_at, presence: Presence::default() };
+    let mut watch =
+        Watch { party, link, awake: None, hint_at, presence: Presence::default(), speaker };
     loop {
         // The player reports outages, and the next round tries again.
         for result in [watch.check_link().await, watch.check_room().await] {
-            result.unwrap_or_else(|failure| tracing::debug!(%failure, "could not check the party"));
+            match result {
+                Err(failure) if failure.code() == ErrorCode::RoomClosed => return,
+                Err(failure) => tracing::debug!(%failure, "could not check the party"),
+                Ok(()) => {}
+            }
         }
         sleep(POLL_INTERVAL).await;
     }
@@ -60,6 +69,10 @@ impl Watch<'_> {
         });
         let rooms = listed.await?.rooms;
         let room = rooms.into_iter().find(|it| it.code == room.as_str()).unwrap_or_default();
+        if room.code.is_empty() {
+            // This fails if the room is closed.
+            View::of(&mut self.party.target().await?).await?;
+        }
         let is_playing = room.playing && room.entries > 0;
         if is_playing != self.awake.is_some() {
             self.awake = is_playing.then(Awake::keep);
@@ -70,7 +83,9 @@ impl Watch<'_> {
             banner::notice(user, "no_guests", &hint(&self.link)).await;
         }
         let nodes = cluster.status().nodes.iter().filter(|node| node.alive).count();
-        self.presence.poll(&self.party.admin, self.party.folder, nodes).await
+        let polled = self.presence.poll(&self.party.admin, self.party.folder, nodes).await;
+        cluster.extend(user.deadline);
+        polled.and(next_party::recall_speaker(self.party, &mut cluster, self.speaker).await)
     }
 }
 

@@ -148,7 +148,7 @@ pub(in crate::commands) async fn export(options: &Options, all: &mut Value) -> R
                 node.speakers().list(wire::ListSpeakersRequest {}).await
             })
             .await?;
-        all["speakers"] = list.speakers.iter().map(speakers::json).collect();
+        all["speakers"] = list.speakers.iter().map(|it| speakers::json(it, &list.house)).collect();
     }
     let mut lines = Vec::new();
     loop {

@@ -1,16 +1,20 @@
 //! `jam listen`, `jam here`, `jam speakers` and `jam volume`.
 
+mod list;
+mod sharing;
+
 use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::bridges_client::BridgesClient;
-use jam_proto::wire::v1::{self as wire, Speaker, SpeakerList};
+use jam_proto::wire::v1::{self as wire, Speaker};
 use serde_json::json;
 use tokio::time::timeout;
 
+use self::list::{adjust, connect, is_same, named, print};
 use crate::cli::target::Target;
-use crate::cli::{HereArgs, Options, PlayerArgs, VolumeChange};
+use crate::cli::{HereArgs, Options, PlayerArgs, SpeakersVerb, VolumeChange};
 use crate::commands::speaker_name;
 use crate::error::Failure;
 use crate::join::{Commands, Identity, join_as};
@@ -42,12 +46,22 @@ pub(super) async fn here(
     args: HereArgs,
     commands: Commands,
 ) -> Result<(), Failure> {
-    let (HereArgs { player, also, on }, mut cluster) = (args, connect(options).await?);
-    let list = list(&mut cluster).await?;
+    let HereArgs { player, also, on, mut take_over } = args;
+    let mut cluster = connect(options).await?;
+    let list = list::read(&mut cluster).await?;
     let speaker = on.map(|name| named(&list, &name)).transpose()?;
     let target = target(options, cluster, &player, &list.room).await?;
     if let Some(speaker) = speaker {
-        return send(options, target, speaker, also).await;
+        let room = target.room.to_string();
+        let busy = speakers::in_house(&speaker, &list.house).filter(|it| it.is_busy);
+        if let Some(busy) = busy.filter(|it| !take_over && it.room != room) {
+            sharing::confirm_takeover(options, busy)?;
+            take_over = true;
+        }
+        let id = speaker.id.clone();
+        let request =
+            wire::SendSoundRequest { speaker: id, room, also, request: request_id(), take_over };
+        return send(options, target, speaker, request).await;
     }
     // The cluster decides when the player is ready. This tells the usual refusal before a player starts.
     let sounding = list.speakers.iter().filter(|speaker| speaker.sounds).count();
@@ -62,9 +76,12 @@ pub(super) async fn here(
 }
 
 pub(super) async fn show(options: &Options) -> Result<(), Failure> {
-    let list = list(&mut connect(options).await?).await?;
+    let list = list::read(&mut connect(options).await?).await?;
     print(options, &list, |_| true);
-    if list.speakers.is_empty() {
+    if let Some(takeover) = &list.takeover {
+        options.output().remark(&speakers::takeover(takeover));
+    }
+    if speakers::rows(&list).is_empty() {
         options.output().remark("none of your devices runs a player; `jam listen` starts one");
     }
     if list.cap > 0 {
@@ -73,11 +90,29 @@ pub(super) async fn show(options: &Options) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) async fn stop(options: &Options, name: &str) -> Result<(), Failure> {
+pub(super) async fn change(options: &Options, verb: SpeakersVerb) -> Result<(), Failure> {
+    match verb {
+        SpeakersVerb::Stop { name } => stop(options, &name).await,
+        SpeakersVerb::Share { name, invite: Some(link), .. } => {
+            sharing::invite(options, &name, &link).await
+        }
+        SpeakersVerb::Share { name, accounts, .. } => {
+            sharing::share(options, &name, accounts, false).await
+        }
+        SpeakersVerb::Unshare { name, accounts } => {
+            sharing::share(options, &name, accounts, true).await
+        }
+        SpeakersVerb::TakeBack { name } => sharing::take_back(options, &name).await,
+        SpeakersVerb::Cap { number } => set_cap(options, number).await,
+    }
+}
+
+async fn stop(options: &Options, name: &str) -> Result<(), Failure> {
     let mut cluster = connect(options).await?;
-    let id = named(&list(&mut cluster).await?, name)?.id;
-    let stop = wire::AdjustSpeakerRequest { speaker: id.clone(), stop: true, ..Default::default() };
-    print(options, &adjust(&mut cluster, stop).await?, |speaker| speaker.id == id);
+    let chosen = named(&list::read(&mut cluster).await?, name)?;
+    let stop =
+        wire::AdjustSpeakerRequest { speaker: chosen.id.clone(), stop: true, ..Default::default() };
+    print(options, &adjust(&mut cluster, stop).await?, |speaker| is_same(speaker, &chosen));
     Ok(())
 }
 
@@ -87,7 +122,7 @@ pub(super) async fn volume(
     on: Option<String>,
 ) -> Result<(), Failure> {
     let mut cluster = connect(options).await?;
-    let mut list = list(&mut cluster).await?;
+    let mut list = list::read(&mut cluster).await?;
     let chosen = match on {
         Some(name) => vec![named(&list, &name)?],
         None => {
@@ -134,7 +169,7 @@ async fn mention_bridges(options: &Options, cluster: &mut ClusterConnection, roo
     }
 }
 
-pub(super) async fn set_cap(options: &Options, cap: u32) -> Result<(), Failure> {
+async fn set_cap(options: &Options, cap: u32) -> Result<(), Failure> {
     let mut cluster = options.find_for_operator().await?;
     cluster
         .edit("the cap", &mut false, async |node, _| {
@@ -147,15 +182,6 @@ pub(super) async fn set_cap(options: &Options, cap: u32) -> Result<(), Failure> 
         .output()
         .show(|| json!({"cap": cap}), || format!("{limit} of an account may sound at once."));
     Ok(())
-}
-
-async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
-    if options.login.is_none() {
-        let why = "your devices find each other through an account; run `jam login` or `jam register`, or listen with `jam join`";
-        let why = options.stopped_party().unwrap_or_else(|| why.to_owned());
-        return Err(Failure::refused(ErrorCode::Unauthenticated, why));
-    }
-    options.find().await
 }
 
 /// The room that was named, or else `current` unless that is empty, or else the personal room.
@@ -182,8 +208,8 @@ async fn play(
     start: Start,
     commands: Commands,
 ) -> Result<(), Failure> {
-    let identity =
-        Identity::new(player.device.or_else(|| speaker_name(options, "jam listen")), start);
+    let name = player.device.or_else(|| speaker_name(options, "jam listen"));
+    let identity = Identity { is_house: player.join.headless, ..Identity::new(name, start) };
     join_as(options, Some(target), &player.join, identity, commands, options.output()).await
 }
 
@@ -192,24 +218,20 @@ async fn send(
     options: &Options,
     mut target: Target,
     to: Speaker,
-    also: bool,
+    request: wire::SendSoundRequest,
 ) -> Result<(), Failure> {
     target.used(None);
-    let (cluster, room, name) =
-        (&mut target.cluster, target.room.to_string(), text::clean(&to.name));
-    let asked = wire::SendSoundRequest {
-        speaker: to.id.clone(),
-        room,
-        also,
-        request: request_id(),
-        take_over: false,
-    };
+    let cluster = &mut target.cluster;
+    let name = text::clean(&to.name);
+    cluster.extend(options.deadline);
     let mut list = cluster
-        .edit("the hand-off", &mut false, async |node, _| node.speakers().send(asked.clone()).await)
+        .edit("the hand-off", &mut false, async |node, _| {
+            node.speakers().send(request.clone()).await
+        })
         .await?;
     cluster.extend(options.deadline);
     let settled = async {
-        while list.speakers.iter().any(|it| it.id == to.id && !it.asked_room.is_empty()) {
+        while list.speakers.iter().any(|it| is_same(it, &to) && !it.asked_room.is_empty()) {
             let after =
                 wire::WatchSpeakersRequest { speaker: String::new(), revision: list.revision };
             let next = cluster
@@ -230,53 +252,12 @@ async fn send(
             format!("{name} did not take the sound; see `jam speakers`"),
         )
     };
-    let taker =
-        list.speakers.iter().find(|it| it.id == to.id && it.take > to.take).ok_or_else(lost)?;
-    let too = if also { " too" } else { "" };
-    options.output().show(|| speakers::json(taker), || format!("The sound is on {name}{too}."));
+    // A house speaker that already played the room for somebody else has nothing to take.
+    let has_taken = |it: &Speaker| it.take > to.take || it.sounds && it.room == request.room;
+    let mut rows = speakers::rows(&list).into_iter();
+    let taker = rows.find(|it| is_same(it, &to) && has_taken(it)).ok_or_else(lost)?;
+    let too = if request.also { " too" } else { "" };
+    let summary = || format!("The sound is on {name}{too}.");
+    options.output().show(|| speakers::json(&taker, &list.house), summary);
     Ok(())
-}
-
-async fn list(cluster: &mut ClusterConnection) -> Result<SpeakerList, Failure> {
-    cluster
-        .ask("your speakers", async |node, _| {
-            node.speakers().list(wire::ListSpeakersRequest {}).await
-        })
-        .await
-}
-
-async fn adjust(
-    cluster: &mut ClusterConnection,
-    change: wire::AdjustSpeakerRequest,
-) -> Result<SpeakerList, Failure> {
-    let change = wire::AdjustSpeakerRequest { request: request_id(), ..change };
-    cluster
-        .edit("the change", &mut false, async |node, _| {
-            node.speakers().adjust(change.clone()).await
-        })
-        .await
-}
-
-/// By its id or its name, the newest of several, or by the beginning of only one name.
-fn named(list: &SpeakerList, word: &str) -> Result<Speaker, Failure> {
-    let (all, folded) = (&list.speakers, word.to_lowercase());
-    let exact = all.iter().rfind(|it| it.id == folded || it.name.to_lowercase() == folded);
-    let begun: Vec<_> =
-        all.iter().filter(|it| it.name.to_lowercase().starts_with(&folded)).collect();
-    let why = match (exact, &begun[..]) {
-        (Some(one), _) | (None, &[one]) => return Ok(one.clone()),
-        (None, []) => {
-            "is none of your running players; start `jam listen` there, or see `jam speakers`"
-        }
-        _ => "fits several players; give a whole name from `jam speakers`",
-    };
-    Err(Failure::refused(ErrorCode::Invalid, format!("'{}' {why}", text::clean(word))))
-}
-
-fn print(options: &Options, list: &SpeakerList, is_shown: impl Fn(&Speaker) -> bool) {
-    let shown: Vec<_> = list.speakers.iter().filter(|speaker| is_shown(speaker)).collect();
-    let row = |it: &&Speaker| {
-        speakers::cells(it, &list.room).into_iter().chain([it.id.clone()]).collect()
-    };
-    super::history::show_rows(options.output(), &[], &shown, |it| speakers::json(it), row);
 }

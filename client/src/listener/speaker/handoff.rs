@@ -46,6 +46,9 @@ pub(super) struct Handoff {
     pub take_when_ready: Option<bool>,
     /// Volumes that were set here and are not confirmed, by speaker.
     pub levels: BTreeMap<String, Level>,
+    /// The cluster has chosen the room, so the speaker names none when it attaches, and leaves when it is stopped.
+    pub is_away: bool,
+    pub is_borrowed: bool,
     taking: Option<wire::TakeSoundRequest>,
     takes: u32,
 }
@@ -55,12 +58,35 @@ impl Handoff {
         let window = if own.sounds { Window::ALWAYS } else { Window::NEVER };
         let list = wire::SpeakerList::default();
         let levels = BTreeMap::new();
-        Self { own, list, window, take_when_ready: None, levels, taking: None, takes: 0 }
+        Self {
+            own,
+            list,
+            window,
+            take_when_ready: None,
+            levels,
+            is_away: false,
+            is_borrowed: false,
+            taking: None,
+            takes: 0,
+        }
     }
 
-    /// This speaker's row.
+    /// This speaker's row, while it is in this room.
     pub fn listed(&self) -> Option<&wire::Speaker> {
-        self.in_room().find(|speaker| speaker.id == self.own.speaker)
+        self.row().filter(|row| row.room == self.own.room && self.departed().is_none())
+    }
+
+    /// This speaker's row, in any room.
+    pub fn row(&self) -> Option<&wire::Speaker> {
+        self.list.speakers.iter().find(|speaker| speaker.id == self.own.speaker)
+    }
+
+    /// The row of a house speaker that the cluster has moved to another room or person.
+    pub fn departed(&self) -> Option<&wire::Speaker> {
+        let row = self.row().filter(|row| self.is_away || !row.house.is_empty())?;
+        let is_stopped = self.is_away && !row.sounds && row.asked_room.is_empty();
+        let has_moved = row.room != self.own.room || row.is_borrowed != self.is_borrowed;
+        (is_stopped || has_moved).then_some(row)
     }
 
     /// The other speakers that sound in this room.
@@ -74,8 +100,10 @@ impl Handoff {
 
     pub fn level(&self, id: &str) -> Level {
         let listed = self.list.speakers.iter().find(|speaker| speaker.id == id);
-        let (volume, muted) =
-            listed.map_or((self.own.volume, self.own.muted), |it| (it.volume, it.muted));
+        let shared = self.list.house.iter().find(|speaker| speaker.id == id);
+        let known =
+            listed.map(|it| (it.volume, it.muted)).or(shared.map(|it| (it.volume, it.muted)));
+        let (volume, muted) = known.unwrap_or((self.own.volume, self.own.muted));
         self.levels.get(id).copied().unwrap_or((volume.min(100) as u8, muted))
     }
 
@@ -85,6 +113,9 @@ impl Handoff {
             return;
         }
         self.list = list;
+        if let Some(at_ms) = self.departed().filter(|_| self.is_away).map(|row| row.at_ms) {
+            self.window.close(SharedTime::from_millis(at_ms));
+        }
         let Some(listed) = self.listed().cloned() else { return };
         self.own.revision = self.list.revision;
         self.own.volume = listed.volume;
@@ -110,9 +141,13 @@ impl Handoff {
 
     /// The call to make now. The previous one must have been [settled](Self::settle).
     pub fn next(&mut self, ready: Option<Ready>) -> Option<Request> {
+        if self.departed().is_some() {
+            return None;
+        }
         let Some(listed) = self.listed() else {
             self.own.sounds = self.window.is_open();
-            return Some(Request::Attach(self.own.clone()));
+            let room = if self.is_away { String::new() } else { self.own.room.clone() };
+            return Some(Request::Attach(wire::AttachSpeakerRequest { room, ..self.own.clone() }));
         };
         let asked = (listed.asked_room == self.own.room).then_some(listed.asked_also);
         if let (None, Some(also), Some(ready)) =
@@ -204,6 +239,18 @@ mod tests {
             handoff.window.contains(now)
         });
         assert_eq!(sounds, [false, true, true]);
+    }
+
+    #[test]
+    fn a_speaker_that_was_lent_does_not_attach_to_its_old_room() {
+        let own = wire::AttachSpeakerRequest { room: "own".into(), ..Default::default() };
+        let mut handoff = Handoff::new(own);
+        let house = "house-1".to_owned();
+        let lent =
+            wire::Speaker { house, room: "own".into(), is_borrowed: true, ..Default::default() };
+        handoff.apply_list(wire::SpeakerList { speakers: vec![lent], ..Default::default() }, None);
+        assert!(handoff.departed().is_some());
+        assert_eq!(handoff.next(None), None);
     }
 
     #[test]

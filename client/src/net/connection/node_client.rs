@@ -24,7 +24,7 @@ use jam_proto::wire::v1::time_client::TimeClient;
 use jam_world::World;
 use tonic::body::Body;
 use tonic::codegen::Service;
-use tonic::codegen::http::{Request, Response, StatusCode};
+use tonic::codegen::http::{HeaderValue, Request, Response, StatusCode};
 use tonic::transport::Channel;
 
 use super::signed::{Credential, Signed};
@@ -139,12 +139,14 @@ pub struct Dialer {
     world: World,
     credential: Credential,
     pub(super) grpc_only: GrpcOnly,
+    /// As in [`Signed`].
+    pub(super) speaker: Option<HeaderValue>,
 }
 
 impl Dialer {
     /// From a machine, with the token that every request carries.
     pub fn new(world: World, credential: impl Into<Credential>) -> Self {
-        Self { world, credential: credential.into(), grpc_only: GrpcOnly::default() }
+        Self { world, credential: credential.into(), grpc_only: GrpcOnly::default(), speaker: None }
     }
 
     /// The machine.
@@ -168,6 +170,8 @@ impl Dialer {
 
     /// The services behind a channel.
     pub(crate) fn door(&self, channel: Channel) -> NodeClient {
-        NodeClient(Signed::new(channel, self.credential.clone()))
+        let mut signed = Signed::new(channel, self.credential.clone());
+        signed.speaker.clone_from(&self.speaker);
+        NodeClient(signed)
     }
 }

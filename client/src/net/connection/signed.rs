@@ -8,10 +8,11 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use jam_link::{Bearer, TOKEN_TAKEN_HEADER};
 use jam_proto::error_code::{ErrorCode, ErrorKind, METADATA_KEY};
+use jam_proto::speakers::Speakers;
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::Service;
-use tonic::codegen::http::{Request, Response};
+use tonic::codegen::http::{HeaderMap, HeaderValue, Request, Response};
 use tonic::transport::{Channel, Error};
 
 use crate::net::login::Login;
@@ -39,12 +40,20 @@ pub struct Signed {
     /// Whether the token goes in the header that HTTP/2 indexes: from when the node has said that it may, until a call fails. After
     /// that, an older build may be there, which does not know this header.
     is_indexed: Arc<AtomicBool>,
+    /// The run of a borrowed speaker, which every request names.
+    pub(super) speaker: Option<HeaderValue>,
 }
 
 impl Signed {
     /// Clones share what the node has said of the token.
     pub fn new(channel: Channel, credential: Credential) -> Self {
-        Self { channel, credential, is_indexed: Arc::default() }
+        Self { channel, credential, is_indexed: Arc::default(), speaker: None }
+    }
+
+    pub(super) fn name_speaker(&self, headers: &mut HeaderMap) {
+        if let Some(run) = &self.speaker {
+            headers.insert(Speakers::HEADER, run.clone());
+        }
     }
 
     /// The current token.
@@ -66,6 +75,7 @@ impl Signed {
             true => bearer.sign_indexed(request.headers_mut()),
             false => bearer.sign_headers(request.headers_mut()),
         }
+        self.name_speaker(request.headers_mut());
         self.channel.call(request).inspect(move |answer| {
             let may_index = answer.as_ref().is_ok_and(|answer| match was_indexed {
                 true => !answer.headers().contains_key(Status::GRPC_STATUS),

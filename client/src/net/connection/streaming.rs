@@ -79,6 +79,7 @@ impl Service<Request<Body>> for StreamConnection {
         async move {
             if let Some(upgradable) = upgradable {
                 grpc.bearer().sign_headers(request.headers_mut());
+                grpc.name_speaker(request.headers_mut());
                 let declined = match upgradable.call(request).await {
                     Ok(response) => return Ok(response),
                     Err(declined) => declined,

@@ -26,7 +26,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect, last: Rec
     canvas.line(&mut area, "Your speakers", Style::new().bold());
     Table::new(COLUMNS, area.width).list(canvas, area, &picker.cursor, picker.rows.len(), |row| {
         let speaker = picker.rows.get(row)?;
-        let [name, state, volume] = speakers::cells(speaker, room);
+        let [name, state, volume] = speakers::cells(speaker, &picker.house, room);
         let name = if speaker.id == picker.own { format!("{name} (this one)") } else { name };
         Some(([name, state, volume], if speaker.sounds { Style::new() } else { model.theme.muted }))
     });

@@ -1,0 +1,83 @@
+//! The speaker of `jam host` outlives the party's room. The next room of the host's that it is sent becomes the party.
+
+use std::time::Duration;
+
+use jam_proto::ids::RoomCode;
+use jam_proto::rules::Switch;
+use jam_proto::wire::v1 as wire;
+use serde_json::json;
+use tokio::time::sleep;
+
+use super::banner;
+use super::party::Party;
+use crate::cli::Options;
+use crate::cli::target::Target;
+use crate::commands::View;
+use crate::error::Failure;
+use crate::listener::speaker::request_id;
+use crate::net::connection::ClusterConnection;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(super) async fn announce_close(party: &Party<'_>) {
+    let text = "The party's room is closed. This machine stays a speaker: start the next party in the web app, \
+                or run `jam create NAME` and `jam here NAME --on 'jam host'`.";
+    banner::event(&party.user, "not_playing", text, json!({"reason": "closed"})).await;
+}
+
+/// Waits for the next party, and saves its room. Its owner has chosen that room's settings, so they stay.
+pub(super) async fn adopt(closed: &Party<'_>, speaker: u64) -> Result<(), Failure> {
+    let room = loop {
+        sleep(POLL_INTERVAL).await;
+        if let Some(room) = find(closed, speaker).await? {
+            break room.to_string();
+        }
+    };
+    closed.folder.update(|state| {
+        state.reset_room();
+        state.room = room;
+        state.is_room_ready = true;
+    })
+}
+
+/// A speaker that has lost another room comes back to the party.
+pub(super) async fn recall_speaker(
+    party: &Party<'_>,
+    cluster: &mut ClusterConnection,
+    speaker: u64,
+) -> Result<(), Failure> {
+    let Some(row) = listed(cluster, speaker).await?.filter(|row| row.room.is_empty()) else {
+        return Ok(());
+    };
+    let send = wire::SendSoundRequest {
+        speaker: row.id,
+        room: party.room.to_string(),
+        also: true,
+        request: request_id(),
+        take_over: false,
+    };
+    let sent = cluster.ask("the speaker", async |node, _| node.speakers().send(send.clone()).await);
+    sent.await.map(drop)
+}
+
+async fn find(closed: &Party<'_>, speaker: u64) -> Result<Option<RoomCode>, Failure> {
+    let quiet = Options { quiet: true, ..closed.user.clone() };
+    let mut cluster = quiet.find().await?;
+    let row = listed(&mut cluster, speaker).await?;
+    let Some(code) = row.and_then(|row| RoomCode::parse(&row.room).ok()) else { return Ok(None) };
+    let room = View::of(&mut Target::new(&quiet, cluster, code.clone())).await?.room;
+    let is_own = room.owner() == Some(&quiet.author()?);
+    Ok((is_own && !room.settings().is_on(Switch::Personal)).then_some(code))
+}
+
+/// `None` also while somebody has borrowed it.
+async fn listed(
+    cluster: &mut ClusterConnection,
+    speaker: u64,
+) -> Result<Option<wire::Speaker>, Failure> {
+    let list = cluster.ask("your speakers", async |node, _| {
+        node.speakers().list(wire::ListSpeakersRequest {}).await
+    });
+    let id = format!("{speaker:016x}");
+    Ok(list.await?.speakers.into_iter().find(|row| row.id == id))
+}

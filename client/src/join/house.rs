@@ -1,0 +1,103 @@
+//! A house speaker while it is in none of its owner's rooms: it waits, or plays for somebody who has borrowed it.
+
+use std::time::Duration;
+
+use futures_util::future::OptionFuture;
+use jam_proto::ids::RoomCode;
+use serde_json::json;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use super::screen;
+use super::signals::EndSignals;
+use crate::error::Failure;
+use crate::listener::Listener;
+use crate::listener::speaker::away::Away;
+use crate::listener::speaker::standby::{Assignment, Standby};
+use crate::print::text;
+
+const DETACH_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Returns the next room of its owner, or `None` if the time is over or a signal has come.
+pub(super) async fn stand_by(
+    standby: &Standby,
+    start: impl Fn(&Assignment) -> Result<Listener, Failure>,
+    leave_at: Option<Instant>,
+    is_json: bool,
+) -> Result<Option<RoomCode>, Failure> {
+    let mut end =
+        EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
+    let mut away = None;
+    let next = tokio::select! {
+        room = follow(standby, start, &mut away, is_json) => room.map(Some),
+        Some(()) = OptionFuture::from(leave_at.map(sleep_until)) => Ok(None),
+        () = end.recv() => Ok(None),
+    };
+    OptionFuture::from(away.map(Away::stop)).await;
+    if !matches!(next, Ok(Some(_))) {
+        let _ = timeout(DETACH_TIMEOUT, standby.detach()).await;
+    }
+    next
+}
+
+async fn follow(
+    standby: &Standby,
+    start: impl Fn(&Assignment) -> Result<Listener, Failure>,
+    away: &mut Option<Away>,
+    is_json: bool,
+) -> Result<RoomCode, Failure> {
+    let mut notices = LoanNotices::new(is_json);
+    loop {
+        let assignment = standby.wait(|_| notices.returned()).await?;
+        notices.assigned(&assignment);
+        if !assignment.row.is_borrowed {
+            return Ok(assignment.room);
+        }
+        away.insert(Away::new(start(&assignment)?, standby, &assignment)).run(|_| true).await;
+        OptionFuture::from(away.take().map(Away::stop)).await;
+    }
+}
+
+/// Tells a speaker's owner who has borrowed it, and nothing about their room.
+pub(crate) struct LoanNotices {
+    borrower: Option<String>,
+    is_json: bool,
+}
+
+impl LoanNotices {
+    pub fn new(is_json: bool) -> Self {
+        Self { borrower: None, is_json }
+    }
+
+    pub fn assigned(&mut self, assignment: &Assignment) {
+        let Assignment { user, row, .. } = assignment;
+        if !row.is_borrowed {
+            return self.returned();
+        }
+        if self.borrower.replace(user.clone()).as_ref() != Some(user) {
+            let name = text::clean(&row.name);
+            let name = shlex::try_quote(&name).unwrap_or_default();
+            let user = text::clean(user);
+            let message =
+                format!("{user} is using this speaker. `jam speakers take-back {name}` ends that.");
+            notify(self.is_json, "borrowed", &message);
+        }
+    }
+
+    pub fn returned(&mut self) {
+        if self.borrower.take().is_some() {
+            notify(self.is_json, "returned", "This speaker is yours again.");
+        }
+    }
+}
+
+pub(crate) fn notify_closed(is_json: bool) {
+    let message = "This speaker has lost its room, and waits for the next one.";
+    notify(is_json, "standby", message);
+}
+
+fn notify(is_json: bool, kind: &str, message: &str) {
+    let object = json!({"event": "notice", "kind": kind, "message": message});
+    let line = if is_json { object.to_string() } else { message.to_owned() };
+    // Output that is blocked or closed must not hold up the music.
+    drop(tokio::task::spawn_blocking(move || screen::print_above(&line)));
+}
