@@ -17,6 +17,7 @@ import { randomHex } from '../net/random.js';
  * @property {(percent: number, muted: boolean) => void} onVolume This page's volume was set from afar.
  * @property {(room: string) => void} onRoom It was sent the sound of another room: open that, and call `enter`.
  * @property {(failure: Failure) => void} onFailure
+ * @property {(takeover: import('../wire.js').Takeover) => void} onTakeover With each list for an hour after it.
  */
 
 /** For the commit, and for busy machines. */
@@ -30,6 +31,8 @@ export class Speaker {
   id = randomHex(8);
   /** The account's speakers, this one included. @type {SpeakerRow[]} */
   list = [];
+  /** The account's own house speakers, and those shared with it. @type {import('../wire.js').HouseSpeaker[]} */
+  house = [];
   /** Where the account listens; empty: nowhere. */
   room = '';
   #nodes;
@@ -88,10 +91,15 @@ export class Speaker {
     this.#player.listen();
   }
 
-  /** @param {string} id @param {{also?: boolean}} options */
-  send(id, { also = false } = {}) {
+  /** @param {string} id @param {{also?: boolean, takeOver?: boolean}} options `takeOver`: also if somebody else is using it. */
+  send(id, { also = false, takeOver = false } = {}) {
     if (id === this.id) this.here({ also });
-    else this.#ask('Send', { speaker: id, room: this.#entered ?? this.room, also });
+    else this.#ask('Send', { speaker: id, room: this.#entered ?? this.room, also, take_over: takeOver });
+  }
+
+  /** Reads the list now. Outside a room, nothing else does. */
+  refresh() {
+    return this.#call('Watch', { speaker: this.id, revision: 0 });
   }
 
   /** @param {string} id */
@@ -209,10 +217,12 @@ export class Speaker {
   async #call(method, request) {
     /** @type {[`/web/api/Speakers/${Method}`, object]} */
     const [path, message] = [`/web/api/Speakers/${method}`, request];
-    const { revision, speakers, room } = await this.#nodes.post(path, message);
+    const { revision, speakers, room, house = [], takeover } = await this.#nodes.post(path, message);
     if (revision < this.#revision) return;
     const [isNews, askedBefore] = [revision > this.#revision || room !== this.room, this.#own?.asked_room];
     [this.#revision, this.list, this.room] = [revision, speakers, room];
+    this.house = house;
+    if (takeover) this.#events.onTakeover(takeover);
     const own = this.#own;
     if (own) this.#follow(own);
     if (own?.asked_room && own.asked_room !== askedBefore) this.#getReady(own);

@@ -32,8 +32,14 @@ export async function pauseIfAlone() {
 /** @param {import('../types.js').RoomSummary} room */
 export const isOwnPersonal = (room) => room.personal && room.owner?.id === nodes.person?.id;
 
-/** Creates a room and enters it. It plays as soon as it has a song. @param {string} name */
+/** As `openNewRoom`, and fires `created`, on which speakers without a room are offered. @param {string} name */
 export async function createRoom(name, session = randomHex(16)) {
+  await openNewRoom(name, session);
+  events.dispatchEvent(new Event('created'));
+}
+
+/** Creates a room and enters it. It plays as soon as it has a song. @param {string} name */
+export async function openNewRoom(name, session = randomHex(16)) {
   const { room } = await nodes.post('/web/create', { name, session, user: userName() });
   await visit.open(room);
   await makeFair();

@@ -1,9 +1,11 @@
 // Makes this page one of its account's speakers.
 
+import { keep, recall } from '../kept.js';
 import { Speaker } from '../sound/speaker.js';
-import { explain } from '../texts.js';
+import { explain, speakerName } from '../texts.js';
 import { toast } from '../ui/overlays.js';
 import { changed, events, nodes, player } from './app.js';
+import { offerWaitingSpeakers } from './next-party.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
@@ -14,6 +16,7 @@ export function startSpeaker() {
     onVolume: (percent, isMuted) => sound.setLevel(percent, isMuted),
     onRoom: (code) => visit.open(code),
     onFailure: (failure) => toast(explain(failure)),
+    onTakeover: tellTakeover,
   });
   sound.speaker = speaker;
   speaker.setVolume(speaker.id, sound.volume, sound.isMuted);
@@ -23,5 +26,14 @@ export function startSpeaker() {
     if (visit.isWall) player.gate.reset(true);
   };
   events.addEventListener('room', follow);
+  // If this fails, the device picker still offers them.
+  events.addEventListener('created', () => offerWaitingSpeakers().catch(() => {}));
   follow();
+}
+
+/** Once in each browser, and only when somebody can see it. @param {import('../wire.js').Takeover} takeover */
+function tellTakeover({ speaker, by, at_ms: atMs }) {
+  if (document.hidden || recall('takeover') === `${atMs}`) return;
+  keep('takeover', atMs);
+  toast(`${by} has taken over ${speakerName(speaker)}`);
 }

@@ -13,16 +13,18 @@ import { icon } from '../../ui/icons.js';
 import { attempt, dialog } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
 import { boundMs } from '../room/status.js';
+import { houseDevice, houseSpeakers } from './house.js';
 
 const TRIM_ABOUT =
   'A phone or a Bluetooth speaker can play up to a third of a second later than the browser reports. ' +
   'Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.';
 
 const soundsHere = () => sound.speaker?.sounds ?? player.state !== 'remote';
-const others = () => sound.speaker?.list.filter(({ id }) => id !== sound.speaker?.id) ?? [];
+const others = () => sound.speaker?.list.filter(({ id, house }) => id !== sound.speaker?.id && !house) ?? [];
 
 export function openDevices() {
   if (decks.local) return offerRoom();
+  if (!visit.room) attempt(() => sound.speaker?.refresh());
   dialog('Devices and sound', ({ signal }) => {
     const setClicks = (/** @type {boolean} */ isOn) => {
       player.clicks = isOn;
@@ -39,8 +41,8 @@ export function openDevices() {
     return [
       live(
         signal,
-        () => [soundsHere(), others()],
-        () => [thisDevice(), ...others().map(otherDevice)],
+        () => [soundsHere(), others(), houseSpeakers(), visit.code],
+        () => [thisDevice(), ...others().map(otherDevice), ...houseSpeakers().map(houseDevice)],
         h('ul', { id: 'speakers' }),
       ),
       networkSpeakers(signal),

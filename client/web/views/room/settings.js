@@ -3,6 +3,7 @@
 import { go } from '../../state/address.js';
 import { hasAccount, nodes, rpc } from '../../state/app.js';
 import { command } from '../../state/commands.js';
+import { namesOf, offerNextParty, speakersOfRoom } from '../../state/next-party.js';
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
 import { button, h, lines, live, section } from '../../ui/dom.js';
@@ -169,7 +170,7 @@ function exits() {
   /** @param {[title: string, about: string, verb: string]} question @param {import('../../api.js').Command} request */
   const end = (question, request) => async () => {
     const { room } = visit;
-    if (!room || !(await confirm(...question))) return;
+    if (!room || !(await confirm(...question))) return false;
     visit.endsQuietly = true;
     // The socket may end before the answer arrives.
     const hasEnded = await attempt(() =>
@@ -177,18 +178,20 @@ function exits() {
     );
     visit.endsQuietly = false;
     if (hasEnded) leave();
+    return hasEnded;
+  };
+  const close = async () => {
+    const speakers = speakersOfRoom();
+    const next = speakers.length > 0 ? ` You can then start the next party on ${namesOf(speakers)}.` : '';
+    const about = `Its queue and its links are deleted for everybody.${next}`;
+    const isClosed = await end(['Close the room?', about, 'Close the room'], { kind: 'close' })();
+    if (isClosed && speakers.length > 0) attempt(() => offerNextParty(speakers));
   };
   const id = visit.room?.you?.person.id;
   return [
     button('Leave for now', leave, { id: 'leave', glyph: 'leave' }),
     visit.may('manage')
-      ? button(
-          'Close the room',
-          end(['Close the room?', 'Its queue and its links are deleted for everybody.', 'Close the room'], {
-            kind: 'close',
-          }),
-          { id: 'close-room', className: 'danger' },
-        )
+      ? button('Close the room', close, { id: 'close-room', className: 'danger' })
       : id &&
         button(
           'Leave for good',

@@ -1,0 +1,181 @@
+// A home with `jam host` and a headless kitchen speaker. Ann owns both, Ben lives there, and Sam is a guest.
+// Each speaker records its output, and the pitch tells whose music it plays.
+
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { after, before, test } from 'node:test';
+import { launch } from './browsers.js';
+import { freePort, PASSWORD, Server, until } from './server.js';
+import { shoot } from './shots.js';
+import { Tab } from './tab.js';
+
+const HZ = { party: 300, ben: 1_200, silence: 0 };
+/** A quarter of a second of 16-bit stereo at 48 kHz. */
+const TAIL_BYTES = 48_000;
+const HEADER_BYTES = 44;
+const HOST = 'The host computer';
+
+const server = new Server();
+const program = `${process.env.JAM_BIN ?? 'target/debug'}/jam`;
+const env = { HOME: server.dir, USER: 'ann' };
+const speakers = [];
+let browser, ann, ben, sam;
+
+function writeTone(title, hz) {
+  const tags = [`title=${title}`, `album=${title} album`, 'artist=Tones'].flatMap((tag) => ['-metadata', tag]);
+  const tone = `sine=frequency=${hz}:duration=150:sample_rate=8000`;
+  execFileSync('ffmpeg', ['-v', 'error', '-f', 'lavfi', '-i', tone, ...tags, `${server.music}/${title}.flac`]);
+}
+
+function startSpeaker(name, ...words) {
+  const flags = ['--headless', `--output=wav:${server.dir}/${name}.wav`];
+  const child = spawn(program, [...words, ...flags], { env, stdio: ['ignore', 'ignore', 'inherit'] });
+  speakers.unshift({ child, exited: once(child, 'exit') });
+}
+
+const jam = (...words) => execFileSync(program, ['--json', ...words], { env, encoding: 'utf8' });
+
+/** At the end of a speaker's recording, which begins anew in each room. */
+function pitchOf(name) {
+  const path = `${server.dir}/${name}.wav`;
+  const bytes = existsSync(path) ? readFileSync(path) : Buffer.alloc(0);
+  if (bytes.length < HEADER_BYTES + TAIL_BYTES) return null;
+  const end = bytes.length - (bytes.length % 4);
+  let [rises, isHigh] = [0, false];
+  for (let at = end - TAIL_BYTES; at < end; at += 4) {
+    const sample = bytes.readInt16LE(at);
+    if (Math.abs(sample) < 4 || sample > 0 === isHigh) continue;
+    isHigh = sample > 0;
+    rises += Number(isHigh);
+  }
+  return 4 * rises;
+}
+
+const plays = (name, what) =>
+  until(`${what} on ${name}`, () => Math.abs((pitchOf(name) ?? Number.NaN) - HZ[what]) <= HZ[what] / 20);
+
+/** The selector of a speaker's main button. */
+async function useButton(tab, name) {
+  const { house } = await tab.rpc('Speakers/List');
+  return `#use-${house.find((speaker) => speaker.name === name).id}`;
+}
+
+const roomOf = (tab) => tab.run(async () => (await import('/web/app/state/visit.js')).visit.code);
+
+before(async () => {
+  mkdirSync(server.music);
+  writeTone('Low', HZ.party);
+  startSpeaker('host', 'host', server.music, `--listen=127.0.0.1:${await freePort()}`, `--data=${server.dir}/data`);
+  browser = await launch('chromium');
+  ann = await Tab.open(browser, 'desktop');
+  ben = await Tab.open(browser, 'desktop');
+  sam = await Tab.open(browser, 'phone');
+  const file = `${server.dir}/data/login-link`;
+  await ann.load(await until('the login link', () => existsSync(file) && readFileSync(file, 'utf8').trim()));
+  await ann.says('.now-card', 'Low');
+  await plays('host', 'party');
+  writeTone('High', HZ.ben);
+  jam('library', 'scan', '--wait');
+  startSpeaker('kitchen', 'listen', '--silent', '--device=kitchen');
+  await until('the kitchen', async () => (await ann.rpc('Speakers/List')).house.length === 2);
+});
+
+after(async () => {
+  await browser?.close();
+  for (const { child, exited } of speakers) {
+    child.kill();
+    await exited;
+  }
+  await server.remove();
+});
+
+test('an invitation brings one speaker, and a guest has none', async () => {
+  await ann.tap('#open-invite');
+  await sam.enter(await ann.takeLink(), 'Sam');
+  await sam.tap('#step');
+  await sam.lists('#speakers', ['This device']);
+  await sam.tap('#close-dialog');
+
+  await ann.tap('#open-account');
+  await ann.tap('#invite-account');
+  await ann.tap('dialog label', 'the host computer');
+  await shoot(ann, 'invite-to-speakers');
+  await ann.tap('#submit');
+  await ben.load(await ann.takeLink());
+  await ben.fill('#name', 'Ben');
+  await ben.fill('#password', PASSWORD);
+  await ben.tap('#come-in');
+  await ben.tap('#tab-library');
+  await ben.tap('.card a', 'High album');
+  await ben.tap('#view .main', 'High');
+  await ben.hears();
+  await ben.tap('#open-devices');
+  await ben.lists('#speakers', ['This device', HOST]);
+  await ben.says('#speakers', 'In use by ann');
+});
+
+test('Ben takes the host computer over, and Ann is told but sees nothing of his room', async () => {
+  await ben.tap(await useButton(ben, 'jam host'), 'Play there');
+  await shoot(ben, 'take-over');
+  await ben.tap('#confirm', 'Take over');
+  await ann.says('#toast', 'Ben has taken over the host computer');
+  await plays('host', 'ben');
+  await ben.says('.house .current', 'Sound is on');
+  await ben.audit('house speakers');
+  await shoot(ben, 'house-speakers');
+  const room = await roomOf(ben);
+  assert.ok(!jam('speakers').includes(room));
+  assert.throws(() => jam('status', room));
+  await sam.says('#title', 'Low');
+});
+
+test('Ann shares the kitchen by name, and Ben adds it', async () => {
+  await ann.tap('#open-devices');
+  await ann.choose('More for kitchen', 'Share', '#speakers');
+  await ann.fill('#account', 'ben\n');
+  await ann.lists('#shared-with', ['Ben']);
+  await ann.audit('sharing a speaker');
+  await shoot(ann, 'share-speaker');
+  await ben.choose('More for kitchen', 'Also play there', '#speakers');
+  await plays('kitchen', 'ben');
+  await ben.tap('#speakers input', 'Volume of kitchen');
+  await ben.page.keyboard.press('Home');
+  await plays('kitchen', 'silence');
+  await ben.page.keyboard.press('End');
+  await plays('kitchen', 'ben');
+});
+
+test('Ann withdraws one speaker and takes the other back, and the party sounds again', async () => {
+  await ann.tap('#shared-with button', 'Remove Ben');
+  await ben.lists('#speakers', ['This device', HOST]);
+  await plays('kitchen', 'silence');
+  await ann.page.keyboard.press('Escape');
+  await ann.tap(await useButton(ann, 'jam host'), 'Take back');
+  await ben.says('#toast', 'ann has taken over the host computer');
+  await plays('host', 'party');
+  await ann.choose('More for kitchen', 'Also play there', '#speakers');
+  await plays('kitchen', 'party');
+  await ann.tap('#close-dialog');
+});
+
+test('the next party starts on both speakers, and is that of jam host', async () => {
+  const closed = await roomOf(ann);
+  await ann.go(`/j/${closed}/settings`);
+  await ann.tap('#close-room');
+  await ann.says('dialog', 'the host computer and kitchen');
+  await ann.tap('#confirm', 'Close the room');
+  await ann.says('dialog', 'Start the next party?');
+  await shoot(ann, 'next-party');
+  await ann.tap('#confirm', 'Start');
+  const next = await until('the next party', async () => (await roomOf(ann)).replace(closed, ''));
+  await until('its link', () => readFileSync(`${server.dir}/data/login-link`, 'utf8').includes(next));
+  await until('both speakers', async () => {
+    const { speakers: rows } = await ann.rpc('Speakers/List');
+    return rows.filter((row) => row.house && row.sounds && row.room === next).length === 2;
+  });
+  // The library is shuffled, so either song may come first.
+  for (const name of ['host', 'kitchen']) await until(`music on ${name}`, () => pitchOf(name) > HZ.party / 2);
+  assert.deepEqual([...ann.problems, ...ben.problems, ...sam.problems], []);
+});

@@ -1,0 +1,132 @@
+// The house's speakers in the device picker: the account's own `jam host`, headless players and bridges, and those shared with it.
+
+import { rpc, userName } from '../../state/app.js';
+import { ensureRoom } from '../../state/rooms.js';
+import { sound } from '../../state/sound.js';
+import { visit } from '../../state/visit.js';
+import { speakerName } from '../../texts.js';
+import { avatar, button, h, iconButton, lines, live } from '../../ui/dom.js';
+import { capital } from '../../ui/format.js';
+import { field, form } from '../../ui/forms.js';
+import { icon } from '../../ui/icons.js';
+import { attempt, confirm, dialog, menu } from '../../ui/overlays.js';
+
+/** @import {HouseSpeaker} from '../../wire.js' */
+
+/** One that is off is shown only if it is shared. */
+export const houseSpeakers = () =>
+  sound.speaker?.house.filter((it) => it.is_running || !it.is_own || it.shared_with.length > 0) ?? [];
+
+/** @param {HouseSpeaker} speaker */
+const titleOf = ({ name }) => (speakerName(name) === name ? name : capital(speakerName(name)));
+
+/** @param {HouseSpeaker} speaker */
+const playsHere = ({ room, is_preparing: isPreparing }) => room !== '' && room === visit.code && !isPreparing;
+
+/** @param {HouseSpeaker} speaker */
+export function houseDevice(speaker) {
+  const { id, name, is_running: isRunning } = speaker;
+  const isOn = playsHere(speaker);
+
+  const more = iconButton('more', `More for ${speakerName(name)}`, (event) => openMenu(event, speaker), {
+    id: `more-${id}`,
+  });
+  const label = lines(titleOf(speaker), stateOf(speaker), sharingOf(speaker));
+  const head = h('div', isOn ? 'row current' : 'row', icon('speaker'), label, isRunning && mainAction(speaker), more);
+  const slider = h('input', {
+    type: 'range',
+    id: `volume-${id}`,
+    value: `${speaker.muted ? 0 : speaker.volume}`,
+    ariaLabel: `Volume of ${speakerName(name)}`,
+  });
+  slider.onchange = () => sound.speaker?.setVolume(id, slider.valueAsNumber, false);
+  return h('li', 'house', head, isOn && h('div', 'level', icon('sound'), slider));
+}
+
+/** @param {HouseSpeaker} speaker */
+function stateOf(speaker) {
+  if (!speaker.is_running) return 'Not running';
+  if (playsHere(speaker)) return 'Sound is on';
+  if (speaker.is_busy) return `In use by ${speaker.user}`;
+  if (speaker.is_preparing) return 'Getting ready…';
+  return speaker.is_yours ? 'In another room' : 'Silent';
+}
+
+/** @param {HouseSpeaker} speaker */
+function sharingOf({ is_own: isOwn, owner, shared_with: users }) {
+  if (!isOwn) return `${owner}’s`;
+  return users.length > 0 && 'Shared';
+}
+
+/** @param {HouseSpeaker} speaker */
+function mainAction(speaker) {
+  const { id } = speaker;
+  const more = { id: `use-${id}` };
+  const stop = () => sound.speaker?.stop(id);
+  if (speaker.is_own && speaker.is_borrowed) return button('Take back', stop, more);
+  // A bridge in its own room is not in the list, and its devices have their own switches.
+  const isListed = sound.speaker?.list.some((row) => row.house === id);
+  if (playsHere(speaker) || (speaker.is_yours && speaker.is_preparing)) return isListed && button('Stop', stop, more);
+  return button('Play there', () => attempt(() => playOn(speaker, false)), more);
+}
+
+/** @param {HouseSpeaker} speaker @param {boolean} also */
+async function playOn({ id, name, user, is_busy: takeOver }, also) {
+  const about = `${user} is using it, and will be told.`;
+  if (takeOver && !(await confirm(`Take over ${speakerName(name)}?`, about, 'Take over'))) return;
+  await ensureRoom();
+  sound.speaker?.send(id, { also, takeOver });
+}
+
+/** @param {MouseEvent} event @param {HouseSpeaker} speaker */
+function openMenu(event, speaker) {
+  const canPlay = speaker.is_running && !playsHere(speaker);
+  const canStop = sound.speaker?.list.some((row) => row.house === speaker.id && row.sounds);
+  menu(event, titleOf(speaker), [
+    canPlay && ['speaker', 'Also play there', () => playOn(speaker, true)],
+    canStop && ['close', 'Stop', () => sound.speaker?.stop(speaker.id)],
+    speaker.is_own
+      ? ['people', 'Share…', () => openSharing(speaker)]
+      : ['leave', 'Remove from my list', () => giveUp(speaker)],
+  ]);
+}
+
+/** @param {HouseSpeaker} speaker */
+async function giveUp({ id, name, owner }) {
+  if (!(await confirm(`Remove ${speakerName(name)}?`, `Only ${owner} can share it with you again.`, 'Remove'))) return;
+  await share(id, userName(), true);
+}
+
+/** @param {string} speaker @param {string} account @param {boolean} withdraw */
+async function share(speaker, account, withdraw) {
+  await rpc('Speakers/Share', { speaker, account, withdraw });
+  await sound.speaker?.refresh();
+}
+
+/** @param {HouseSpeaker} speaker */
+function openSharing({ id, name }) {
+  const users = () => sound.speaker?.house.find((it) => it.id === id)?.shared_with ?? [];
+  const row = (/** @type {string} */ user) =>
+    h(
+      'li',
+      'row',
+      avatar(user),
+      lines(user),
+      button('Remove', () => attempt(() => share(id, user, true)), { ariaLabel: `Remove ${user}` }),
+    );
+  dialog(`Share ${speakerName(name)}`, ({ signal }) => {
+    const adding = form(
+      async ({ account }) => {
+        await share(id, account, false);
+        adding.reset();
+      },
+      field('Name of an account', 'account', { pattern: '.*\\S.*' }),
+      h('button', { className: 'primary', id: 'share-speaker' }, 'Share'),
+    );
+    return [
+      h('p', 'quiet', 'They can play their own music on it and set its volume. You can take it back at any time.'),
+      live(signal, users, () => users().map(row), h('ul', { id: 'shared-with' })),
+      adding,
+    ];
+  });
+}
