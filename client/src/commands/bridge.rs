@@ -1,21 +1,25 @@
 //! `jam bridge`: a listener whose player runs ahead of the room, and feeds [`jam_bridge`] instead of a sound card.
 //!
-//! It is not one of an account's speakers and records no plays, so it adds nothing to the log.
+//! In its own room it takes no part in hand-offs and records no plays. With an account it is also a house speaker.
 
 mod devices;
 mod events;
+mod house;
 
 use std::path::PathBuf;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
-use jam_bridge::{Bridge, Input, State, Status};
+use jam_bridge::{Bridge, State, Status};
 use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{RoomCode, device_label};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+use self::house::HouseBridge;
 use super::{View, people};
 use crate::audio::{OutputSpec, PlayerConfig, Sink, Trims, VirtualSpec};
 use crate::cli::target::Target;
@@ -24,6 +28,7 @@ use crate::error::Failure;
 use crate::join::expelled;
 use crate::join::signals::EndSignals;
 use crate::listener::bridge_link::{BridgeLink, explain};
+use crate::listener::speaker::standby::{Assignment, Standby};
 use crate::listener::{Listener, ListenerConfig, Relay};
 use crate::print::text;
 use crate::songs::disk::DiskCache;
@@ -61,6 +66,25 @@ pub(super) async fn serve(
     cache_mb: u64,
     stop: impl Future<Output = ()>,
 ) -> Result<(), Failure> {
+    let mut stop = pin!(stop);
+    let speaker = rand::random();
+    loop {
+        let served = serve_room(options, target, flags, normalizes, cache_mb, speaker, &mut stop);
+        let Some(next) = Box::pin(served).await? else { return Ok(()) };
+        target = Target::new(options, options.find().await?, next);
+    }
+}
+
+/// Returns the room that the bridge was sent after its own was closed.
+async fn serve_room(
+    options: &Options,
+    mut target: Target,
+    flags: &BridgeFlags,
+    normalizes: bool,
+    cache_mb: u64,
+    speaker: u64,
+    stop: impl Future<Output = ()>,
+) -> Result<Option<RoomCode>, Failure> {
     let (user, state_file) = (options.author()?, state_file(options, flags)?);
     // No port opens for somebody who may not hear the room.
     let room = View::of(&mut target).await?.room;
@@ -73,16 +97,35 @@ pub(super) async fn serve(
         error => Failure::refused(ErrorCode::Local, explain(&error)),
     })?;
     let bridge = Arc::new(bridge);
-    let mut listener = listen(options, &target, cache_mb, player(input, ahead_ns, normalizes))?;
+    let name = device_label(&state_file.file_stem().unwrap_or_default().to_string_lossy());
+    let account = options.login.as_ref().filter(|login| !login.saved().reach.as_guest);
+    let standby = account.map(|_| Standby::new(target.cluster.directory(), speaker, &name, 100));
+    let house = HouseBridge::new(input, standby.map(|it| it.bridging(room.code())), options.json);
+    let own_player = player(house.own_sink(), ahead_ns, normalizes);
+    let mut listener = listen(options, &target, cache_mb, own_player)?;
     let instance = state_file.to_string_lossy();
     let mut link = BridgeLink::new(&listener, bridge.clone(), &instance, flags.only_me);
     let (refusal, refusals) = watch::channel(None);
-    let ended = tokio::select! {
-        failure = follow(&mut listener, &bridge, &user, ahead_ns) => Err(failure),
-        never = link.run(refusal) => match never {},
-        never = events::print(options, &room, &bridge, refusals) => match never {},
-        () = stop => Ok(()),
+    let own = async {
+        tokio::select! {
+            failure = follow(&mut listener, &bridge, &house, &user, ahead_ns) => failure,
+            never = link.run(refusal) => match never {},
+            never = events::print(options, &room, &bridge, refusals) => match never {},
+        }
     };
+    let start = |sent: &Assignment, sink: Box<dyn Sink>| {
+        let away = Target::new(options, sent.connection(&target.cluster), sent.room.clone());
+        let volume = f32::from(sent.volume()) / 100.0;
+        listen(
+            options,
+            &away,
+            cache_mb,
+            PlayerConfig { volume, ..player(sink, ahead_ns, normalizes) },
+        )
+    };
+    let status = bridge.status();
+    let relay = || Relay { ahead_ns, audience: audience(&status.borrow()) };
+    let ended = house.run(own, start, relay, stop).await;
     let ended = ended.map_err(|failure| expelled::explain(failure, listener.room().as_deref()));
     // Without an answer, the leader drops the bridge within seconds.
     let _ = tokio::join!(bridge.shutdown(), timeout(FAREWELL_TIMEOUT, link.leave()));
@@ -120,7 +163,7 @@ fn listen(
     Listener::start_with_directory(config, cluster.directory())
 }
 
-fn player(input: Input, ahead_ns: i64, normalizes: bool) -> PlayerConfig {
+fn player(sink: Box<dyn Sink>, ahead_ns: i64, normalizes: bool) -> PlayerConfig {
     PlayerConfig {
         output: OutputSpec::Virtual(VirtualSpec::default()),
         host: None,
@@ -129,22 +172,30 @@ fn player(input: Input, ahead_ns: i64, normalizes: bool) -> PlayerConfig {
         trim_ns: Some(ahead_ns),
         trims: Trims::default(),
         trace: None,
-        sink: Some(Box::new(Feed(input))),
+        sink: Some(sink),
         urgent: true,
     }
 }
 
 /// Follows the room until it ends for the user.
-async fn follow(listener: &mut Listener, bridge: &Bridge, user: &Author, ahead_ns: i64) -> Failure {
+async fn follow(
+    listener: &mut Listener,
+    bridge: &Bridge,
+    house: &HouseBridge,
+    user: &Author,
+    ahead_ns: i64,
+) -> Failure {
     let (status, mut shown) = (bridge.status(), None);
     loop {
         listener.relay = Some(Relay { ahead_ns, audience: audience(&status.borrow()) });
+        house.adapt(listener);
         let look = listener.look();
         let entry = look.room.zip(look.status.entry).and_then(|(room, id)| room.entry(id));
         let title = entry.map(|entry| match entry.artist.as_str() {
             "" => entry.title.clone(),
             artist => format!("{artist} - {}", entry.title),
         });
+        let title = title.filter(|_| !house.is_away());
         if title != shown {
             bridge.set_title(title.as_deref().unwrap_or_default());
             shown = title;
@@ -168,15 +219,4 @@ fn audience(status: &Status) -> Option<String> {
         0 => (status.attached > 0).then_some(label),
         others => Some(format!("{label}, {others} not in step")),
     }
-}
-
-struct Feed(Input);
-
-impl Sink for Feed {
-    fn take(&mut self, _first_frame: u64, at_mono_ns: i64, sound: &[f32]) {
-        self.0.push(at_mono_ns, sound);
-    }
-
-    /// The next timestamp shows the gap.
-    fn silence(&mut self, _first_frame: u64, _frames: u64) {}
 }

@@ -4,7 +4,7 @@ mod history;
 mod report;
 mod speakers;
 
-use crate::cli::{ListeningVerb, Options, ReportVerb, RoomArg, SpeakersVerb};
+use crate::cli::{ListeningVerb, Options, ReportVerb, RoomArg};
 use crate::error::Failure;
 use crate::join::Commands;
 pub(super) use history::export;
@@ -26,12 +26,7 @@ pub(super) async fn run(
         }
         ListeningVerb::Here(args) => speakers::here(options, args, commands).await,
         ListeningVerb::Speakers { verb: None } => speakers::show(options).await,
-        ListeningVerb::Speakers { verb: Some(SpeakersVerb::Stop { name }) } => {
-            speakers::stop(options, &name).await
-        }
-        ListeningVerb::Speakers { verb: Some(SpeakersVerb::Cap { number }) } => {
-            speakers::set_cap(options, number).await
-        }
+        ListeningVerb::Speakers { verb: Some(verb) } => speakers::change(options, verb).await,
         ListeningVerb::Volume { change, on } => speakers::volume(options, change, on).await,
         ListeningVerb::Recent { room, limit } => history::recent(options, room, limit).await,
         ListeningVerb::Stats { period, limit } => {

@@ -20,6 +20,7 @@ mod cut_off;
 mod dates;
 mod declared_calls;
 mod edges;
+mod house;
 mod idle_disk;
 mod idle_rooms;
 mod pages;

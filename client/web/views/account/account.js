@@ -17,13 +17,18 @@ import { showShortcuts } from '../player/shortcuts.js';
 import { inviteList } from '../room/invite.js';
 import { appPasswords } from './app-passwords.js';
 import { loginMethods } from './methods.js';
+import { chooseSpeakers, shareWithInvite } from './speaker-shares.js';
 
 const LINK_DAYS = 7;
 
 /** Makes and shows a link that works once. @param {string} title @param {'account' | 'operator' | {reset: string}} purpose */
 export async function accountLink(title, purpose) {
   const secret = randomHex(16);
-  await nodes.post('/web/account', { action: 'invite', purpose, secret, lifetime_secs: LINK_DAYS * 86_400 });
+  const speakers = purpose === 'account' ? await chooseSpeakers() : [];
+  if (!speakers) return;
+  const lifetime = LINK_DAYS * 86_400;
+  const { invite } = await nodes.post('/web/account', { action: 'invite', purpose, secret, lifetime_secs: lifetime });
+  await shareWithInvite(speakers, invite.id);
   const shown = showLink(
     title,
     `/${typeof purpose === 'string' ? 'register' : 'reset'}#${secret}`,

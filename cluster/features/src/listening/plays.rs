@@ -65,9 +65,17 @@ impl PlaysService {
         who: Requester,
         asked: wire::RecordPlaysRequest,
     ) -> Result<(), ApiError> {
-        let (changes, wire::RecordPlaysRequest { room, spans, user }) = (&self.changes, asked);
-        let (person, caller) = (author(&who, &user)?, changes.caller(&who, &user, "")?);
-        who.expect_enter(&RoomCode::parse(&room)?).await?;
+        let (changes, wire::RecordPlaysRequest { room, mut spans, user }) = (&self.changes, asked);
+        let mut person = author(&who, &user)?;
+        let mut caller = changes.caller(&who, &user, "")?;
+        let code = RoomCode::parse(&room)?;
+        match who.credit_borrower(&code, &mut spans)? {
+            Some(borrower) => {
+                caller.borrower = borrower.id().map(|id| id.to_wire()).unwrap_or_default();
+                person = borrower;
+            }
+            None => who.expect_enter(&code).await?,
+        }
         let is_kept = |state: &Shard| {
             state.level() >= FeatureLevel::LIBRARY && state.plays().privacy(&person).history
         };
