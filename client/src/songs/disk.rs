@@ -20,9 +20,18 @@ const PART_KEPT: Duration = Duration::from_secs(24 * 3600);
 /// Bytes that are written between two looks at how much there is.
 const LOOK_EVERY_BYTES: u64 = 16 << 20;
 /// The default of `--cache-mb`.
-pub(crate) const CACHE_MB_DEFAULT: u64 = 1024;
+const CACHE_MB_DEFAULT: u64 = 1024;
 /// What a player holds in place of a cache: 25 minutes at 256 kbit/s, or 7 of FLAC.
 const MEMORY_BYTES_BESIDE_NODE: u64 = 48 << 20;
+
+/// How much a player may cache.
+#[derive(Clone, Copy)]
+pub(crate) struct CacheLimit {
+    /// `--cache-mb`.
+    pub mb: u64,
+    /// It is a player of `jam host`.
+    pub is_beside_node: bool,
+}
 
 /// The folder.
 #[derive(Clone, Debug)]
@@ -57,19 +66,18 @@ impl DiskCache {
         Ok(cache)
     }
 
-    /// Opens the cache of a player with this `--cache-mb`. By default, it takes at most a twentieth of the free space, and none
+    /// Opens the cache of a player. By default, it takes at most a twentieth of the free space, and none
     /// beside a node, which has the same songs on the same disk. Blocks.
     pub(crate) fn for_player(
         world: &World,
         folder: PathBuf,
-        cache_mb: u64,
-        is_beside_node: bool,
+        limit: CacheLimit,
     ) -> io::Result<Self> {
-        let bytes_max = cache_mb.saturating_mul(1 << 20);
-        if cache_mb != CACHE_MB_DEFAULT {
+        let bytes_max = limit.mb.saturating_mul(1 << 20);
+        if limit.mb != CACHE_MB_DEFAULT {
             return Self::open(world, folder, bytes_max);
         }
-        if is_beside_node {
+        if limit.is_beside_node {
             return Ok(Self { is_read_only: true, ..Self::open(world, folder, u64::MAX)? });
         }
         world.disk.make_folder(&folder)?;
@@ -330,9 +338,9 @@ mod tests {
     fn a_player_beside_a_node_reads_the_cache_of_others_and_leaves_it_alone() {
         let (_folder, other) = cache(100);
         let hash = store(&other, b"of another player");
-        let open = |cache_mb| {
-            DiskCache::for_player(&other.world, other.folder.clone(), cache_mb, true)
-                .expect("opens")
+        let open = |mb| {
+            let limit = CacheLimit { mb, is_beside_node: true };
+            DiskCache::for_player(&other.world, other.folder.clone(), limit).expect("opens")
         };
         let cache = open(CACHE_MB_DEFAULT);
         assert!(!cache.make_room(1, BTreeSet::new).expect("nothing to do"));

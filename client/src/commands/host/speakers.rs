@@ -12,6 +12,7 @@ use super::party::Party;
 use crate::cli::target::Target;
 use crate::commands::bridge;
 use crate::error::Failure;
+use crate::songs::disk::CacheLimit;
 
 const RETRY_PAUSE: Duration = Duration::from_secs(3);
 
@@ -37,5 +38,6 @@ async fn serve(party: &Party<'_>) -> Result<(), Failure> {
     let listens_on = (!has_both_families).then_some(args.listen.ip());
     flags.bridge_address = flags.bridge_address.or(listens_on);
     let target = Target::new(user, user.find().await?, room.clone());
-    bridge::serve(user, target, &flags, true, args.cache_mb, pending()).await
+    let cache = CacheLimit { mb: args.cache_mb, is_beside_node: true };
+    bridge::serve(user, target, &flags, true, cache, pending()).await
 }

@@ -25,7 +25,7 @@ use crate::people;
 use crate::room::Room;
 use crate::rules::Role;
 use crate::shard::answers::{Answer, Sender};
-use crate::shard::{Applied, Shard, Times};
+use crate::shard::{Applied, Shard};
 use crate::wire::log::v1 as log;
 use log::change_live::Kind as Asked;
 use log::log_entry::Op;
