@@ -7,7 +7,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use jam_proto::live::chunk::{FRAMES, SAMPLE_RATE, clean_text};
 
 use crate::error::SourceError;
-use crate::pacing::{FULL_FRAMES, Pacing};
+use crate::pacing::Pacing;
 use crate::resample::Resampler;
 
 /// The sample rates that a source may have.
@@ -27,7 +27,12 @@ pub(crate) struct State {
     /// Interleaved stereo at the rate of chunks.
     pub samples: VecDeque<f32>,
     pub pacing: Pacing,
+    /// Of the newest sound.
     pub title: String,
+    /// The value of `written_frames` at which `title` begins.
+    title_from: u64,
+    /// Of the last chunk.
+    chunk_title: String,
     /// The only feed that may write.
     pub feed: u64,
     pub written_frames: u64,
@@ -40,6 +45,8 @@ impl Queue {
             samples: VecDeque::new(),
             pacing,
             title: String::new(),
+            title_from: 0,
+            chunk_title: String::new(),
             feed: 0,
             written_frames: 0,
             has_ended: false,
@@ -55,6 +62,15 @@ impl Queue {
 impl State {
     pub(crate) fn frames(&self) -> usize {
         self.samples.len() / 2
+    }
+
+    /// The title of the chunk that was just taken from the queue. A new title waits for the sound that was queued before it.
+    pub(crate) fn title_of_chunk(&mut self) -> String {
+        let taken_frames = self.written_frames.saturating_sub(self.frames() as u64);
+        if taken_frames > self.title_from || self.chunk_title.is_empty() {
+            self.chunk_title.clone_from(&self.title);
+        }
+        self.chunk_title.clone()
     }
 
     pub(crate) fn keep_newest(&mut self, frames: usize) {
@@ -81,8 +97,10 @@ impl Feed {
     /// If the rate is outside the limits, or the feed is closed.
     pub fn write(&mut self, rate: u32, stereo: &[f32]) -> Result<(), SourceError> {
         for piece in stereo.chunks(2 * PIECE_FRAMES) {
-            let must_wait =
-                |state: &mut State| state.feed == self.id && state.frames() >= FULL_FRAMES;
+            let must_wait = |state: &mut State| {
+                let frames = state.frames();
+                state.feed == self.id && state.pacing.must_wait(frames)
+            };
             drop(self.queue.changed.wait_while(self.queue.lock(), must_wait));
             self.offer(rate, piece)?;
         }
@@ -123,10 +141,14 @@ impl Feed {
         Ok(())
     }
 
-    /// Sets the title of the following chunks, as plain text within the limit.
+    /// Sets the title of the following sound, as plain text within the limit.
     pub(crate) fn set_title(&self, title: &str) {
         let title = clean_text(&jam_media::clean(title));
         if let Ok(mut state) = self.state() {
+            // Servers may repeat a title, which must not postpone it.
+            if state.title == state.chunk_title {
+                state.title_from = state.written_frames;
+            }
             state.title = title;
         }
     }

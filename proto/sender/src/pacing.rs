@@ -12,6 +12,9 @@ use jam_proto::time::{Flicks, SharedTime};
 const LEFT_OVER: Flicks = Flicks::from_millis(200);
 /// A source waits while the queue holds this many frames: a chunk, and twice [`LEFT_OVER`].
 pub(crate) const FULL_FRAMES: usize = FRAMES + 19_200;
+/// At first a pipe may queue this much. A writer with a clock and a backlog stays below it, and is then caught up with. One that
+/// reaches it writes as fast as it is read.
+const UNCLOCKED_FRAMES: usize = 9 * FRAMES;
 /// How long a chunk waits for its sound, at the least and at the most.
 const GRACE_MIN: Flicks = Flicks::from_millis(300);
 const GRACE_MAX: Flicks = Flicks::from_secs(2);
@@ -30,11 +33,13 @@ const WINDOW_CHUNKS: u32 = 20;
 const STEERED_MAX: f64 = 500e-6;
 /// The error at which steering is at its limit. It gives a time constant of 200 s.
 const ERROR_SECS_MAX: f64 = 0.1;
-/// How much faster a source plays that keeps the queue full. It may have no clock, or have a clock and a backlog that is out of
-/// sight in a pipe. Nothing tells the two apart, and at its own rate the second one's backlog could grow without end.
+/// How much faster a station plays while it keeps the queue full. Its backlog is out of sight in the connection, and could grow
+/// without end if its clock is fast.
 const STEERED_WHEN_FULL: f64 = 200e-6;
 
 pub(crate) struct Pacing {
+    /// The steering while the source keeps the queue full. `None`: a pipe that may have a clock, so it does not wait yet.
+    steered_when_full: Option<f64>,
     lead_min: Flicks,
     lead_max: Flicks,
     /// The margin with which sound starts, also after a gap.
@@ -74,6 +79,7 @@ impl Pacing {
         let grace = (GRACE_MIN + spare).clamp(GRACE_MIN, GRACE_MAX);
         let lead_min = lead_max - grace;
         Self {
+            steered_when_full: is_station.then_some(STEERED_WHEN_FULL),
             lead_min: if is_station { lead_min.min(STATION_LEAD_MIN) } else { lead_min },
             lead_max,
             first_margin: if is_station { STATION_MARGIN } else { grace + LEFT_OVER },
@@ -89,6 +95,14 @@ impl Pacing {
     /// How much faster than its stated rate the source should be played.
     pub(crate) fn speed(&self) -> f64 {
         self.speed
+    }
+
+    /// Whether the source has to wait, with this many frames in the queue.
+    pub(crate) fn must_wait(&mut self, frames: usize) -> bool {
+        if frames >= UNCLOCKED_FRAMES {
+            self.steered_when_full.get_or_insert(0.0);
+        }
+        frames >= FULL_FRAMES && self.steered_when_full.is_some()
     }
 
     /// Moves to the present at the start, in a new clock epoch, and when the next chunk is too late to be heard. Returns whether
@@ -149,8 +163,8 @@ impl Pacing {
         }
         let target = self.lead_max - self.lead_min + LEFT_OVER;
         let error = (margin_min - target).as_secs_f64() / ERROR_SECS_MAX;
-        let steered = match self.window.full_chunks {
-            WINDOW_CHUNKS => STEERED_WHEN_FULL,
+        let steered = match self.steered_when_full {
+            Some(steered) if self.window.full_chunks == WINDOW_CHUNKS => steered,
             _ => error.clamp(-1.0, 1.0) * STEERED_MAX,
         };
         self.speed = 1.0 + steered;

@@ -64,7 +64,7 @@ impl Sender {
         let mut samples: Vec<f32> = state.samples.drain(..taken).collect();
         samples.resize(2 * FRAMES, 0.0);
         self.queue.changed.notify_all();
-        let title = state.title.clone();
+        let title = state.title_of_chunk();
         Some(Sound { epoch, number: step.number, samples, title, is_gap: frames == 0 })
     }
 
@@ -156,6 +156,21 @@ mod tests {
     }
 
     #[test]
+    fn a_title_begins_with_its_sound() {
+        let sender = Sender::new(Kind::Pipe, 2500);
+        let mut feed = sender.feed();
+        let title_at = |ms| sender.poll(1, SharedTime::from_millis(ms)).expect("a chunk").title;
+        feed.set_title("One");
+        feed.offer(48_000, &vec![0.5; 5 * FRAMES]).expect("it is open");
+        assert_eq!(title_at(10_000), "One");
+        for _ in 0..2 {
+            feed.set_title("Two");
+            feed.offer(48_000, &vec![0.5; 2 * FRAMES]).expect("it is open");
+        }
+        assert_eq!([10_500, 11_000].map(title_at), ["One", "Two"]);
+    }
+
+    #[test]
     fn a_capture_starts_with_the_present_and_never_waits() {
         let sender = Sender::new(Kind::Capture, 2500);
         let mut feed = sender.feed();
@@ -169,7 +184,7 @@ mod tests {
     fn a_writer_that_waits_ends_with_its_sender() {
         let sender = Sender::new(Kind::Pipe, 2500);
         let mut feed = sender.feed();
-        let writer = thread::spawn(move || feed.write(48_000, &vec![0.0; 8 * FRAMES]));
+        let writer = thread::spawn(move || feed.write(48_000, &vec![0.0; 24 * FRAMES]));
         while sender.written_frames() < FULL_FRAMES as u64 {
             thread::yield_now();
         }

@@ -39,7 +39,9 @@ impl Rig {
             self.polls += 1;
             self.ms += 50 + self.polls * 7 % 30;
             let now_secs = self.ms as f64 / 1000.0;
-            while self.queued < FULL_FRAMES as f64 && self.read < written(now_secs, self.read) {
+            while !self.pacing.must_wait(self.queued as usize)
+                && self.read < written(now_secs, self.read)
+            {
                 let piece = (written(now_secs, self.read) - self.read).min(1024.0);
                 self.read += piece;
                 self.queued += piece / self.pacing.speed();
@@ -87,11 +89,12 @@ fn a_clock_that_is_off_plays_for_hours_without_a_gap_or_a_growing_delay() {
 fn a_source_that_writes_as_fast_as_it_is_read_is_paced() {
     let source = |_secs: f64, read: f64| read + 1024.0;
     let mut rig = Rig::new(Kind::Pipe, 2500);
-    rig.run(2.0, source);
+    rig.run(6.0, source);
+    let before = rig.read;
     let heard = rig.run(6.0 * HOUR_SECS, source);
     assert!(heard.gaps == 0 && heard.delay_secs < 3.0, "{heard:?}");
-    let speed = rig.read / RATE / (6.0 * HOUR_SECS + 2.0);
-    assert!((1.0..1.0003).contains(&speed), "{speed}");
+    let excess_secs = (rig.read - before) / RATE - 6.0 * HOUR_SECS;
+    assert!(excess_secs.abs() < 0.6, "it plays at its stated rate, to a chunk: {excess_secs}");
 }
 
 #[test]
