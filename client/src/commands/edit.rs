@@ -23,7 +23,7 @@ use crate::cli::target::Target;
 use crate::cli::{MoveArgs, Options, SeekTo};
 use crate::error::Failure;
 use crate::join::Seen;
-use crate::listener::reaction::meant_by_skip;
+use crate::listener::reaction::{live_meant_by_skip, meant_by_skip};
 use crate::net::session::{Session, Settled};
 use crate::print::output::Output;
 use crate::print::text;
@@ -137,13 +137,21 @@ impl<'a> Editor<'a> {
         let user = self.options.user()?;
         let awaited = self.awaited().await;
         let skip = |view: &View| {
-            if let Some(live) = live_named(view, entry) {
+            let live = match entry {
+                Some(_) => live_named(view, entry),
+                None => live_meant_by_skip(&view.room, &user, view.now()),
+            };
+            if let Some(live) = live {
                 let done = format!("skipped {}", text::clean(&live.name));
                 return Edit::new(Command::Skip { entry: live.stream }, done);
             }
             let shown = meant_by_skip(&view.room, &user, view.now());
             let id = match entry {
                 Some(id) => id,
+                None if shown.is_none() && view.current().entry.is_some() => {
+                    let message = "the live sound is already skipped; nothing else was skipped";
+                    return Err(Failure::refused(ErrorCode::AlreadySkipped, message));
+                }
                 None if shown.is_none() && awaited.is_some() => {
                     let message = "the next song is still being copied; try again, or choose one from `jam queue --all`";
                     return Err(Failure::refused(ErrorCode::NotCurrent, message));

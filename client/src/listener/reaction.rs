@@ -5,6 +5,7 @@
 
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
+use jam_proto::live::Live;
 use jam_proto::room::{Action, Room};
 use jam_proto::time::{Flicks, SharedTime};
 
@@ -12,19 +13,31 @@ use jam_proto::time::{Flicks, SharedTime};
 /// something must be recognised first (Laming 1968, in R. J. Kosinski, "A Literature Review on Reaction Time").
 const REACTION: Flicks = Flicks::from_millis(300);
 
-/// The song that `user` means by a skip at `now`, or `None` if no song is current.
-pub fn meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<Entry> {
+/// When somebody else's skip takes effect, if `user` cannot have reacted to it at `now`.
+fn unnoticed_skip(room: &Room, user: &str, now: SharedTime) -> Option<SharedTime> {
     let skipped =
         room.last_action().filter(|last| last.what == Action::Skipped && last.by.name() != user);
-    match skipped.filter(|last| now < last.at + REACTION) {
-        Some(last) => room.at(last.at - Flicks(1)).entry,
-        None => room.current_at(now).entry,
-    }
+    skipped.map(|last| last.at).filter(|at| now < *at + REACTION)
+}
+
+/// The song that `user` means by a skip at `now`. `None`: no song is current, or they mean live sound that was just skipped.
+pub fn meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<Entry> {
+    let Some(at) = unnoticed_skip(room, user, now) else { return room.current_at(now).entry };
+    let before = room.at(at - Flicks(1));
+    // A skip that leaves a paused song current has ended the live sound for which that song waited.
+    let after = room.at(at).entry.map(|entry| entry.id);
+    before.entry.filter(|entry| before.playing || Some(entry.id) != after)
+}
+
+/// The live sound that `user` means by a skip at `now`. A station to which somebody else's skip has just returned is not meant.
+pub fn live_meant_by_skip<'a>(room: &'a Room, user: &str, now: SharedTime) -> Option<&'a Live> {
+    let skipped_at = unnoticed_skip(room, user, now);
+    room.current_live().filter(|live| skipped_at.is_none_or(|at| live.from < at))
 }
 
 /// What `user` means by a skip at `now`: the live sound, or else the song of [`meant_by_skip`].
 pub fn id_meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<EntryId> {
-    match room.current_live() {
+    match live_meant_by_skip(room, user, now) {
         Some(live) => Some(live.stream),
         None => meant_by_skip(room, user, now).map(|entry| entry.id),
     }
@@ -36,7 +49,9 @@ mod tests {
 
     use jam_proto::event::{Event, EventKind, Song};
     use jam_proto::ids::{Revision, RoomCode, TrackId};
+    use jam_proto::live::Change;
     use jam_proto::loudness::Gain;
+    use jam_proto::wire::v1::LiveSound;
 
     use super::*;
 
@@ -62,19 +77,60 @@ mod tests {
         EventKind::Enqueued { entry, before: None }
     }
 
-    #[test]
-    fn a_skip_just_after_another_users_skip_means_the_same_song() {
+    /// Of the stream 3, which sounds from `from_ms` on, or is interrupted then.
+    fn station(change: Change, from_ms: i64) -> EventKind {
+        let is_held = change == Change::Held;
+        let live = LiveSound {
+            stream: 3,
+            kind: "station".into(),
+            by: "ann".into(),
+            delay_ms: 8_000,
+            from: at(from_ms).0,
+            until: is_held.then_some(at(from_ms).0),
+            hold: if is_held { "interrupted" } else { "" }.into(),
+            resumes_queue: true,
+            ..LiveSound::default()
+        };
+        let live = Arc::new(Live::from_wire(&live).expect("valid live sound"));
+        EventKind::LiveChanged { change, live, problem: String::new() }
+    }
+
+    /// Song 1 plays from 4 s on. The `later` events are Ann's, and take effect at their times in ms.
+    fn room_with<const N: usize>(later: [(i64, EventKind); N]) -> Room {
         let created = EventKind::Created { code: RoomCode::from_random(7), name: "Attic".into() };
         let kinds = [created, queued(1), queued(2), EventKind::Played];
-        let skipped = EventKind::Skipped { entry: EntryId(1) };
-        let events = (1..).zip(kinds.into_iter().chain([skipped])).map(|(revision, kind)| {
-            let stamp = at(1000 * revision as i64);
+        let timed = [1_000, 2_000, 3_000, 4_000].into_iter().zip(kinds).chain(later);
+        let events = (1..).zip(timed).map(|(revision, (ms, kind))| {
+            let stamp = at(ms);
             let revision = Revision(revision);
             Event { revision, stamp, effective_at: stamp, by: "ann".into(), kind }
         });
         let mut events = events.collect::<Vec<_>>().into_iter();
         let mut room = Room::begin(&events.next().expect("the first")).expect("it begins a room");
         events.for_each(|event| room.fold(&event).expect("they follow each other"));
+        room
+    }
+
+    #[test]
+    fn a_skip_just_after_another_users_skip_spares_what_follows_or_precedes_a_station() {
+        let started = || (5_000, station(Change::Started, 5_000));
+        let meant = |room: &Room| {
+            [7_299, 7_300].map(|ms| id_meant_by_skip(room, "bob", at(ms)).map(|id| id.0))
+        };
+        let ended = room_with([started(), (7_000, station(Change::Skipped, 5_000))]);
+        assert_eq!(meant(&ended), [None, Some(1)]);
+        let resumed = room_with([
+            started(),
+            (6_000, station(Change::Held, 6_000)),
+            (7_000, EventKind::Skipped { entry: EntryId(1) }),
+            (7_000, station(Change::Resumed, 7_000)),
+        ]);
+        assert_eq!(meant(&resumed), [Some(1), Some(3)]);
+    }
+
+    #[test]
+    fn a_skip_just_after_another_users_skip_means_the_same_song() {
+        let room = room_with([(5_000, EventKind::Skipped { entry: EntryId(1) })]);
         let meant = |user, ms| meant_by_skip(&room, user, at(ms)).map(|entry| entry.id.0);
         // The skip is heard from 5 s on.
         assert_eq!([4_999, 5_000, 5_299, 5_300].map(|ms| meant("bob", ms)), [1, 1, 1, 2].map(Some));

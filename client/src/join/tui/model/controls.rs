@@ -71,7 +71,7 @@ impl Model {
                     let undo = Change::new(Call::WithdrawVote, "");
                     self.submit_undone_by(vec![vote], self.order.window.is_some().then_some(undo));
                 }
-                None => self.tell(Tone::Refused, DRY),
+                None => self.tell_nothing_is_meant(),
             },
             Control::Rewind => self.seek(SeekTo::By(Flicks::from_secs(-STEP_SECS))),
             Control::Forward => self.seek(SeekTo::By(Flicks::from_secs(STEP_SECS))),
@@ -119,7 +119,7 @@ impl Model {
     }
 
     fn skip(&mut self) {
-        let Some(entry) = self.meant() else { return self.tell(Tone::Refused, DRY) };
+        let Some(entry) = self.meant() else { return self.tell_nothing_is_meant() };
         let (skip, at) = (Command::Skip { entry }, self.at());
         if let Err(why) = self.edits.expect_right(&skip, at) {
             let may_vote =
@@ -157,6 +157,11 @@ impl Model {
     /// What a skip or a vote is about: the live sound, or else the current song.
     pub(super) fn skippable(&self) -> Option<EntryId> {
         self.live().map(|live| live.stream).or_else(|| self.current())
+    }
+
+    fn tell_nothing_is_meant(&mut self) {
+        let why = if self.current().is_some() { "the live sound is already skipped" } else { DRY };
+        self.tell(Tone::Refused, why);
     }
 
     fn meant(&self) -> Option<EntryId> {
