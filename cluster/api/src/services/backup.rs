@@ -36,7 +36,7 @@ impl ClusterService {
     pub async fn current(&self) -> Result<(BackupHead, Shard), ApiError> {
         self.forwarder.catch_up(CATCH_UP_TIMEOUT).await?;
         let (index, shard) = self.group.read_at(|index, shard| (index, shard.clone()));
-        Ok((BackupHead { index, ..self.head() }, shard))
+        Ok((BackupHead { index, ..self.head() }, shard.without_live_sound()))
     }
 
     /// The same in pieces.
@@ -57,7 +57,7 @@ impl ClusterService {
             ApiError::Unavailable(format!("this node can't read its log: {error}"))
         })?;
         let head = BackupHead { index: log.index, unconfirmed: log.unconfirmed, ..self.head() };
-        Ok(self.pieces_of(log.shard, head))
+        Ok(self.pieces_of(log.shard.without_live_sound(), head))
     }
 
     /// These songs, one after the other.

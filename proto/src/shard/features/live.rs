@@ -263,6 +263,14 @@ impl Shard {
         Ok(events)
     }
 
+    /// This state for a backup, which holds no live sound and so no address of a station that plays.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_live_sound(mut self) -> Self {
+        self.end_all_live();
+        self
+    }
+
     /// Ends all live sound, because its senders and its stations are those of another cluster.
     pub(in crate::shard) fn end_all_live(&mut self) {
         for code in self.features.live.0.clone().keys() {

@@ -297,7 +297,9 @@ fn a_restored_cluster_has_the_queue_and_no_live_sound() {
     jam.go_live(ANN, "station");
     let (_, position) = jam.waiting_at();
 
-    let restored = jam.shard.clone().refounded().expect("a state");
+    let backup = jam.shard.clone().without_live_sound();
+    assert!(!backup.to_wire().encode_to_vec().windows(6).any(|part| part == b"secret"));
+    let restored = backup.refounded().expect("a state");
 
     let room = restored.room(&code()).expect("the room");
     assert!(room.live().is_none() && room.is_playing());
