@@ -189,11 +189,6 @@ impl Cluster {
         self.client.net.dial(address(node).to_string()).await.ok()
     }
 
-    /// Accepts the connections that nodes open to the test's own machine.
-    pub async fn serve(&self) -> Box<dyn jam_world::Listener> {
-        self.client.net.listen(address(CLIENT)).await.expect("the test's port")
-    }
-
     /// Accepts the connections to a machine that runs no node.
     pub async fn listen_as(&self, machine: usize) -> Box<dyn jam_world::Listener> {
         let interface = self.network.interface(machine);

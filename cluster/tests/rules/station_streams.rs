@@ -44,7 +44,7 @@ struct Station {
 
 impl Station {
     async fn start(cluster: &Cluster) -> Self {
-        let listener = cluster.serve().await;
+        let listener = cluster.listen_as(CLIENT).await;
         let served = Arc::new(watch::Sender::new(Served::default()));
         let shared = served.clone();
         let mut accepting = JoinSet::new();
