@@ -186,7 +186,7 @@ export function restoreAfterJam() {
   const hasLeft = wasInJam && !visit.isJam;
   wasInJam = visit.isJam;
   if (visit.isJam || decks.local || !recallInTab('displaced')) return;
-  if (visit.isPlaying && visit.current) keepInTab('displaced', '');
+  if (visit.isPlaying && visit.hasSound) keepInTab('displaced', '');
   else if (hasLeft) restore('displaced');
 }
 events.addEventListener('tick', restoreAfterJam);

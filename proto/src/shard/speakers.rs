@@ -51,7 +51,7 @@ impl Shard {
         let account = self.speakers.of(person);
         let plays = |room: &str| {
             let room = RoomCode::parse(room).ok().and_then(|code| self.room(&code));
-            room.is_some_and(|room| room.is_playing())
+            room.is_some_and(|room| room.is_sounding())
         };
         let sounding = account.into_iter().flat_map(AccountSpeakers::sounding);
         let latest = sounding.max_by_key(|speaker| (plays(&speaker.room), speaker.at_ms));

@@ -151,7 +151,7 @@ function buttons(it) {
 }
 
 function voteButton() {
-  if (isAnnouncement(visit.current)) return null;
+  if (!visit.live && isAnnouncement(visit.current)) return null;
   if (!visit.state || !visit.may('vote')) return null;
   const { by, needed } = visit.state.votes;
   const hasVoted = by.some((person) => visit.room?.isYou(person));

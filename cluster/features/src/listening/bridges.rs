@@ -66,7 +66,7 @@ impl BridgesService {
     /// Whether a person's personal room is playing, and a device of a bridge is known to receive it.
     pub(super) async fn plays_personal_room(&self, person: PersonId) -> bool {
         let call = self.group.read(|state| {
-            let room = state.personal_room(person).filter(|room| room.is_playing())?;
+            let room = state.personal_room(person).filter(|room| room.is_sounding())?;
             let author = &state.people().get(person)?.author;
             (state.level() >= FeatureLevel::CONTROLS).then(|| BridgeCall {
                 person: author.id_to_wire().into(),

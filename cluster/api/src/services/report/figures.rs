@@ -96,7 +96,7 @@ fn tell_build(report: &NodeReport, page: &mut Page) {
 }
 
 fn state_gauges(shard: &Shard) -> [(&'static str, &'static str, usize); 5] {
-    let playing = shard.rooms().filter(|(_, room)| room.is_playing());
+    let playing = shard.rooms().filter(|(_, room)| room.is_sounding());
     [
         ("jam_feature_level", "The feature level in force.", shard.level().0 as usize),
         ("jam_rooms", "Rooms of the cluster.", shard.rooms().count()),

@@ -103,7 +103,7 @@ impl Shard {
     pub(super) fn is_busy_for(&self, person: PersonId, record: &StoredHouseSpeaker) -> bool {
         let is_asked = self.house_row(record).is_some_and(|row| !row.asked_room.is_empty());
         record.holder() != person
-            && self.room_played_by(record).is_some_and(|room| is_asked || room.is_playing())
+            && self.room_played_by(record).is_some_and(|room| is_asked || room.is_sounding())
     }
 
     pub(super) fn record_of_run(&self, device: &[u8], run: &str) -> Option<&StoredHouseSpeaker> {
