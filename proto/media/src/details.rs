@@ -67,6 +67,8 @@ pub struct MoreDetails {
     pub composer: String,
     /// ReplayGain as it is tagged: track gain, track peak, album gain and album peak. Each may be empty.
     pub replay_gain: [String; 4],
+    /// Beats per minute, or 0.
+    pub bpm: u32,
 }
 
 impl MoreDetails {
@@ -81,9 +83,11 @@ impl MoreDetails {
             first(ItemKey::ReplayGainAlbumGain).or_else(|| r128(ItemKey::R128AlbumGain)),
             first(ItemKey::ReplayGainAlbumPeak),
         ];
+        let tempos = values(fields, &[ItemKey::IntegerBpm, ItemKey::Bpm]);
         Self {
             composer: values(fields, &[ItemKey::Composer]).join("; "),
             replay_gain: replay_gain.map(Option::unwrap_or_default),
+            bpm: tempos.iter().find_map(|text| bpm(text)).unwrap_or(0),
         }
     }
 }
@@ -151,6 +155,12 @@ impl Details {
         });
         valid.fold(year[..4].to_owned(), |date, number| format!("{date}-{number:02}"))
     }
+}
+
+/// Also `127,96` and `128 BPM`.
+fn bpm(text: &str) -> Option<u32> {
+    let number: f32 = text.split_whitespace().next()?.replace(',', ".").parse().ok()?;
+    (1.0..1000.0).contains(&number).then_some(number.round() as u32)
 }
 
 /// The distinct values of the first of `keys` in the first tag that has one of them.

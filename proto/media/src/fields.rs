@@ -12,7 +12,7 @@ use lofty::config::{ParseOptions, ParsingMode};
 use lofty::file::AudioFile;
 use lofty::id3::v2::{Frame, Id3v2Tag};
 use lofty::iff::{aiff::AiffFile, wav::WavFile};
-use lofty::mp4::Mp4File;
+use lofty::mp4::{AtomData, AtomIdent, Ilst, Mp4File};
 use lofty::mpeg::MpegFile;
 use lofty::tag::{ItemKey, Tag, TagType};
 use symphonia::core::meta::{self, MetadataRevision, RawValue};
@@ -59,7 +59,13 @@ impl Fields {
 
     /// The tag of an MP4 file.
     pub(crate) fn of_mp4(source: &mut Source) -> Self {
-        guarded(|| Some(Self::of_tag(&parse::<Mp4File>(source)?.remove_ilst()?.into())))
+        guarded(|| {
+            let tag = parse::<Mp4File>(source)?.remove_ilst()?;
+            let bpm = mp4_bpm(&tag);
+            let mut fields = Self::of_tag(&tag.into());
+            fields.0.extend(bpm.map(|bpm| (ItemKey::IntegerBpm, bpm)));
+            Some(fields)
+        })
     }
 
     /// A tag that the demuxer has read.
@@ -89,6 +95,15 @@ impl Fields {
         let values = texts
             .flat_map(|(key, text)| text.split('\0').map(move |value| (key, value.to_owned())));
         Self(values.take(FIELDS_MAX).collect())
+    }
+}
+
+/// Lofty's format-independent tag leaves out integers. Taggers write 0 for an unknown tempo.
+fn mp4_bpm(tag: &Ilst) -> Option<String> {
+    match tag.get(&AtomIdent::Fourcc(*b"tmpo"))?.data().next()? {
+        AtomData::SignedInteger(bpm @ 1..) => Some(bpm.to_string()),
+        AtomData::UnsignedInteger(bpm @ 1..) => Some(bpm.to_string()),
+        _ => None,
     }
 }
 

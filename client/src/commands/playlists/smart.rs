@@ -108,7 +108,7 @@ impl Service<'_> {
             )));
         }
         if list.rules.as_ref().is_some_and(|it| uses_tempo(&it.rules)) {
-            self.output.warn("Jam measures the tempo of a song once it has been queued, and reads no BPM tag; other songs have no tempo");
+            self.output.warn("a song without a BPM tag has no tempo until it has been queued and Jam has measured it");
         }
         self.output.show(|| playlist_json(&list), || summary(&list));
         Ok(())

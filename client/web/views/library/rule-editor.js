@@ -122,7 +122,7 @@ function condition(rule, remove) {
   const hint = h(
     'p',
     'quiet small',
-    'Jam measures the tempo of a song once it has been queued. Other songs have none.',
+    'A song without a BPM tag has no tempo until it has been queued and Jam has measured it.',
   );
   const draw = () => {
     const operator = select(OPERATORS[FIELDS[rule.field].kind], rule.operator, {

@@ -138,6 +138,7 @@ pub(super) fn of_tags(header: Header, more: MoreDetails) -> ItemDetails {
         codec: header.codec,
         replay_gain: replay_gain::parse(&more.replay_gain),
         composer: cut_tag(more.composer),
+        bpm: more.bpm,
         ..ItemDetails::default()
     }
 }

@@ -39,6 +39,8 @@ pub struct Song {
     pub number: u32,
     /// The year of its release.
     pub year: u32,
+    /// Beats per minute.
+    pub bpm: u32,
     /// Its length.
     pub secs: u32,
     /// The size of its file.
@@ -96,6 +98,7 @@ impl Song {
             disc: small("discNumber"),
             number: small("track"),
             year: small("year"),
+            bpm: small("bpm"),
             secs: small("duration"),
             bytes: number(&song["size"]),
             path: relative(&text(&song["path"])),

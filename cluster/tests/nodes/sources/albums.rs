@@ -172,13 +172,14 @@ async fn lists_of_names_are_split() {
         music.put(
             format!("{sound}.wav"),
             sound,
-            &format!("TPE1={credit}|TCON=Dub; R&B/Soul|TCOM=Di\0Ed"),
+            &format!("TPE1={credit}|TCON=Dub; R&B/Soul|TCOM=Di\0Ed|TBPM=127,96"),
         );
     }
     let names = |all: Vec<Credit>| Vec::from_iter(all.into_iter().map(|it| it.name)).join("|");
     let items = Node::start(&[&music.flag()]).await.items();
     for (index, (_, artists)) in cases.into_iter().enumerate() {
         let song = items[&format!("{index}.wav")].details();
+        assert_eq!(song.bpm, 128);
         assert_eq!(
             [names(song.artists), names(song.genres), song.composer],
             [artists, "Dub|R&B/Soul", "Di; Ed"]

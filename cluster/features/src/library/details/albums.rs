@@ -48,9 +48,12 @@ pub async fn regroup(changes: &Changes, earlier: Library) -> Result<(), ApiError
 }
 
 /// A file's new entry as the log takes it. An item stays where it was grouped unless the file now implies another album.
-pub fn for_log(state: &Shard, id: Option<ItemId>, new: ItemDetails) -> ItemDetails {
+pub fn for_log(state: &Shard, id: Option<ItemId>, mut new: ItemDetails) -> ItemDetails {
+    // Older nodes would drop these fields, and their state would differ.
+    if state.level() < FeatureLevel::COLLECTION {
+        new.bpm = 0;
+    }
     if state.level() < FeatureLevel::HOUSEHOLD {
-        // Older nodes would drop these fields, and their state would differ.
         return ItemDetails { grouping: None, composer: String::new(), replay_gain: None, ..new };
     }
     match id.and_then(|id| state.library().item(id)).map(|item| item.details()) {

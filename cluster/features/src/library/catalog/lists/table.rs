@@ -39,6 +39,8 @@ pub(super) struct Song {
     pub date: TextId,
     /// 0: unknown.
     pub year: u32,
+    /// As it is tagged; 0: unknown.
+    pub bpm: u32,
     pub disc: u32,
     pub number: u32,
     pub length_ms: u32,
@@ -152,6 +154,7 @@ impl Writer {
             album_key: details.album_key,
             date: self.text(&details.date),
             year: details.date.get(..4).and_then(|year| year.parse().ok()).unwrap_or(0),
+            bpm: details.bpm,
             disc: details.disc.max(1),
             number: details.number,
             length_ms: details.length_ms,

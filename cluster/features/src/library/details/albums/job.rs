@@ -11,7 +11,7 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Grouping, ItemDetails};
 use jam_songs::blobs::Blobs;
 
-use super::{books, commit, regroup, rewrite};
+use super::{books, commit, for_log, regroup, rewrite};
 use crate::library::changes::Changes;
 use crate::library::details;
 
@@ -96,9 +96,8 @@ impl RegroupAlbums {
     ) -> Result<Option<ItemDetails>, ApiError> {
         let Some(id) = item.track.filter(|_| item.source.is_none()) else { return Ok(None) };
         let found = self.blobs.file(&id.into()).await.zip(state.track(&id).cloned());
-        self.changes
-            .compute(move || found.map(|(file, it)| details::of_upload(file, &it, "")))
-            .await
+        let read = move || found.map(|(file, it)| details::of_upload(file, &it, ""));
+        Ok(self.changes.compute(read).await?.map(|new| for_log(state, None, new)))
     }
 }
 

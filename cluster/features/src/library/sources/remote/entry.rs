@@ -42,6 +42,7 @@ pub(super) fn of(source: SourceId, song: Song) -> ItemDetails {
         let key = hash(&[b"remote", &source.0.to_le_bytes(), song.album_id.as_bytes()]);
         set_album_key(&mut entry, key);
     }
+    entry.bpm = song.bpm;
     entry.composer = cut_tag(song.composer);
     entry.replay_gain = replay_gain::parse(&song.replay_gain);
     // The protocol has no checksum. The id is left out, so that a song is recognised after the server rebuilds its database.

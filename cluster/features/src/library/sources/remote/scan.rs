@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{DETAILS_BYTES_MAX, Item, ItemId, Library, SourceId};
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_subsonic::client::{Client, Error, Listing, Song};
@@ -71,6 +72,7 @@ async fn scan(
     let mut batch = Batch::new(changes, source, library.source(source).map_or(0, |it| it.batches));
     let (limit, earlier) = (folder.settings.items_max, library.clone());
     let mut diff = changes.compute(move || Diff::new(&library, source, limit)).await?;
+    diff.stores_bpm = changes.group.read(|state| state.level() >= FeatureLevel::COLLECTION);
     for _ in 0..2 {
         let listed = index(changes, folder, server, &mut diff, &mut batch).await?;
         batch.commit().await?;
@@ -161,6 +163,8 @@ struct Diff {
     /// How many more items the library may get.
     space: usize,
     is_full: bool,
+    /// Otherwise a song with a tempo would differ from its entry in each scan.
+    stores_bpm: bool,
 }
 
 impl Diff {
@@ -185,7 +189,10 @@ impl Diff {
             Some(items.remove(at))
         });
         let path = PathBuf::from(&song.path);
-        let details = entry::of(SourceId(self.source), song);
+        let mut details = entry::of(SourceId(self.source), song);
+        if !self.stores_bpm {
+            details.bpm = 0;
+        }
         if details.encoded_len() > DETAILS_BYTES_MAX {
             let reason = Some("its path and tags are too long; shorten them".to_owned());
             self.unindexed.insert(path, Unindexed { stamp: None, reason });

@@ -93,6 +93,7 @@ impl<'a> Selector<'a> {
             Field::Year => known(song.year),
             Field::Rating => Some(self.record(song).rating.into()),
             Field::Plays => Some(self.record(song).plays.into()),
+            Field::Tempo if song.bpm != 0 => Some(song.bpm.into()),
             Field::Tempo => {
                 let sound =
                     Sound::from_bytes(&self.library.radio().features(song.id)?.to_le_bytes())?;

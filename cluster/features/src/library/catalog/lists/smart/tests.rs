@@ -64,6 +64,7 @@ impl Stage {
                 genres: credits(genre),
                 date: date.into(),
                 length_ms: 60_000,
+                bpm: if title == "D" { 120 } else { 0 },
                 file: Some(log::ItemFile { path: title.into(), ..Default::default() }),
                 ..Default::default()
             };
@@ -182,7 +183,8 @@ fn each_rule_and_order_selects_its_songs() {
         ("played since 2024-01-09", "", "A"),
         ("added within 29", "-added", "CBA"),
         ("length at-most 60", "artist", "EABCD"),
-        ("tempo under 200", "", ""),
+        ("tempo under 200", "", "D"),
+        ("tempo over 120", "", ""),
     ] {
         stage.save(false, rules(&[text], order, 0));
         assert_eq!(stage.titles(), expected, "{text}");
