@@ -24,6 +24,7 @@ use super::gate::Window;
 use super::history::History;
 use super::library::Library;
 use super::mixer::Mixer;
+use super::report::PlayerState;
 use super::ring::{RingWriter, Stamp};
 use super::silence::{Silence, SilenceMeter};
 pub use absence::Absence;
