@@ -135,6 +135,28 @@ fn a_repeating_clip_is_queued_once_in_each_interval_and_kept_until_it_is_removed
 }
 
 #[test]
+fn an_announcement_interrupts_a_station_and_waits_for_a_pipe() {
+    for kind in ["station", "pipe"] {
+        let mut jam = party();
+        assert_eq!(jam.schedule(ANN, clip(CLIP, None), 0), Ok(()));
+        assert_eq!(jam.schedule(ANN, clip(CLIP, Some(5)), 0), Ok(()));
+        jam.go_live(ANN, kind);
+        if kind == "station" {
+            assert_eq!(jam.hear_request(), Some(CLIP), "it waited before the station began");
+        }
+
+        jam.now = jam.now + Flicks::from_secs(5 * 60);
+        assert_eq!(jam.shard.due_clips(jam.now).is_empty(), kind == "pipe");
+        assert_eq!(jam.schedule(NODE, Kind::PlayDueClip(1), 0), Ok(()));
+        if kind == "station" {
+            assert_eq!(jam.hear_request(), Some(CLIP));
+        }
+        assert_eq!(jam.live_hold(), None);
+        assert_eq!(jam.waiting_at().0, Some(1));
+    }
+}
+
+#[test]
 fn an_announcement_is_no_play_and_is_not_in_the_recap() {
     let mut jam = party();
     assert_eq!(jam.schedule(ANN, clip(CLIP, None), 0), Ok(()));

@@ -23,7 +23,11 @@ impl Order {
 }
 
 /// Picks, repeated songs and the songs of an ended list also get numbers, but nobody has asked for them.
+/// An announcement counts whatever its number, because it stays ahead of all requests.
 fn is_new(row: &Row, first: u64) -> bool {
+    if row.by.is_announcement() {
+        return true;
+    }
     matches!(row.id, RowId::Request(number) if number >= first)
         && !matches!(row.placement, Placement::Pick | Placement::Repeated)
         && !row.is_from_list

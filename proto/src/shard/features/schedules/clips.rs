@@ -7,6 +7,7 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId, check_text};
 use crate::limits::{REPEATED_SECS_MIN, TAG_BYTES_MAX};
+use crate::live::{Kind, Live};
 use crate::room::Room;
 use crate::shard::features::export::Value;
 use crate::shard::features::orders::Act;
@@ -47,9 +48,12 @@ impl Shard {
     }
 }
 
-/// A silent room has no gap between songs, and nothing follows the last song.
+/// A silent room has no gap between songs, and nothing follows the last song. Of live sound, only a station can be interrupted.
 fn is_due(shard: &Shard, code: &RoomCode, clip: &StoredClip, now: SharedTime) -> bool {
-    let sounds = |room: &Room| room.is_playing() && room.queue_len_at(now) > 0;
+    let is_on_air = |live: &Live| live.kind == Kind::Station && live.hold.is_none();
+    let sounds = |room: &Room| {
+        (room.is_playing() && room.queue_len_at(now) > 0) || room.live().is_some_and(is_on_air)
+    };
     clip.every_minutes > 0
         && clip.due <= shard.aged(now).0
         && shard.room(code).is_some_and(|room| sounds(room))
