@@ -137,6 +137,27 @@ fn a_start_opens_requests_after_the_last_song_unless_it_fails() {
 }
 
 #[test]
+fn a_list_ends_live_sound_unless_a_pipe_sounds_and_then_the_owner_is_told() {
+    for (kind, is_paused) in
+        [("station", false), ("station", true), ("pipe", true), ("pipe", false)]
+    {
+        let list = "library".to_owned();
+        let mut jam = with_time(WeeklyTime { list, list_title: "All".into(), ..weekly("start") });
+        jam.go_live(ANN, kind);
+        if is_paused {
+            assert_eq!(jam.send(ANN, Command::Pause { entry: None }), Ok(()));
+        }
+        jam.copy(8);
+        assert_eq!(jam.fire_library(8), Ok(()));
+
+        let waits = kind == "pipe" && !is_paused;
+        assert_eq!(jam.waiting_at().0, Some(8));
+        assert_eq!(jam.room().is_playing(), !waits);
+        assert_eq!(jam.misses().len(), usize::from(waits));
+    }
+}
+
+#[test]
 fn a_time_calls_the_last_song() {
     let mut jam = with_time(weekly("last-song"));
     assert_eq!(jam.fire(0), Ok(()));

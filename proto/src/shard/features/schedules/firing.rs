@@ -9,6 +9,7 @@ use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::RoomCode;
+use crate::live::Kind;
 use crate::shard::answers::Sender;
 use crate::shard::features::evenings::set_last_song;
 use crate::shard::features::orders::Act;
@@ -129,10 +130,26 @@ fn perform(
         let list = fire.list.as_ref().ok_or(Malformed::Missing("the list"))?;
         let kind = by.id().and_then(|id| shard.people.get(id)).map(|person| person.kind);
         let sender = Sender { author: by.clone(), kind, operates: false };
+        problems.extend(end_paused_pipe(shard, act, applied)?);
         shard.change_order(list, &sender, times, applied)?;
     }
     problems.extend(speakers::send_all(shard, time, act, applied));
     Ok(problems)
+}
+
+/// A list waits for a pipe or a capture, so a paused one would keep an alarm silent. Returns why the list waits, if it does.
+fn end_paused_pipe(
+    shard: &mut Shard,
+    act: Act<'_>,
+    applied: &mut Applied,
+) -> Result<Option<String>, Rejection> {
+    let live = shard.rooms[act.code].live().filter(|live| live.kind != Kind::Station);
+    let Some(live) = live else { return Ok(None) };
+    if live.hold.is_none() {
+        return Ok(Some(format!("its music had to wait for the live sound '{}'", live.name)));
+    }
+    let skip = Command::Skip { entry: live.stream };
+    send(shard, &skip, act, applied).map(|()| None)
 }
 
 fn send(
