@@ -133,3 +133,30 @@ async fn a_full_disk_has_songs_cut_when_they_are_asked_for() {
     assert!(first.play(id).await.expect("whole") == samples(&song));
     assert_eq!(fs::read_dir(first.data.path().join("packs")).expect("a folder").count(), 0);
 }
+
+#[tokio::test]
+async fn an_ordinary_song_gets_a_pack_only_when_it_keeps_falling_out_of_memory() {
+    let mut nodes = Nodes::three().await;
+    nodes.packs_only_large_songs = true;
+    let three = nodes.start_all().await;
+    let node = &three[0];
+    let packs = || fs::read_dir(node.data.path().join("packs")).expect("a folder").count();
+    // The node's memory holds only one of them.
+    let songs = [song(56), song(57)];
+    for song in &songs {
+        node.send(song, 0, usize::MAX).await.expect("taken");
+    }
+    let play_both = async || {
+        for song in &songs {
+            assert!(node.play(id_of(song)).await.expect("whole") == samples(song));
+        }
+    };
+    play_both().await;
+    assert_eq!(packs(), 0);
+
+    // Each play cuts its song at least once, and three passes are nine cuts.
+    for _ in 0..11 {
+        play_both().await;
+    }
+    assert_eq!(packs(), 2);
+}

@@ -62,6 +62,8 @@ pub struct Nodes {
     pub mirror: Option<Arc<dyn MirrorStore>>,
     /// How they use that.
     pub rhythm: MirrorTiming,
+    /// Whether songs of ordinary size start without a pack, as in jamd.
+    pub packs_only_large_songs: bool,
     listeners: Vec<Option<TcpListener>>,
     members: Vec<Neighbour>,
 }
@@ -91,7 +93,15 @@ impl Nodes {
             slowest_bytes_per_s: 1 << 30,
             ..MirrorTiming::default()
         };
-        Self { registry: Arc::default(), pace, mirror: None, rhythm, listeners, members }
+        Self {
+            registry: Arc::default(),
+            pace,
+            mirror: None,
+            rhythm,
+            packs_only_large_songs: false,
+            listeners,
+            members,
+        }
     }
 
     /// The log gives a node's place to another one, as far as those know that are started from here on.
@@ -143,7 +153,11 @@ impl Nodes {
         let cluster =
             Fake { id: id as u64, members: self.members.clone(), registry: self.registry.clone() };
         let room = DiskRoom::new(&world, data.path());
-        let packs = PackStore::open(&world, data.path(), 1 << 30, room).expect("opens");
+        let packs = match self.packs_only_large_songs {
+            true => PackStore::open_for_large_songs(&world, data.path(), 1 << 30, room),
+            false => PackStore::open(&world, data.path(), 1 << 30, room),
+        };
+        let packs = packs.expect("opens");
         let mirror = self.mirror.clone().map(|mirror| Mirror::new(mirror, CLUSTER, self.rhythm));
         let cluster = Arc::new(cluster);
         let blobs = Blobs::open(&world, data.path(), cluster, packs.clone(), self.pace, mirror);
