@@ -26,6 +26,7 @@ use self::defer::DeferCopies;
 use super::changes::operation;
 use super::queueing::{Queueing, is_temporary};
 
+const GIB: u64 = 1 << 30;
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
 /// A new copy stays at least so long: the request that it was made for is about to queue it.
 const FRESH: Flicks = Flicks::from_secs(5);
@@ -76,8 +77,12 @@ impl Copies {
         let fitting = fitting_budget(space.for_songs);
         let library = state.library();
         let is_too_large = !library.has_copy_budget() && fitting < library.copy_budget_bytes();
-        if leads && is_too_large && state.level() >= FeatureLevel::COLLECTION {
-            return self.set_budget(fitting).await;
+        // Where songs live in a store, this disk is only a cache.
+        let keeps_songs = !self.blobs.fetches_on_demand();
+        if leads && keeps_songs && is_too_large && state.level() >= FeatureLevel::COLLECTION {
+            // An upgrade must not evict the copies that an earlier release has made.
+            let copied = state.copied_bytes().next_multiple_of(GIB);
+            return self.set_budget(fitting.max(copied).min(library.copy_budget_bytes())).await;
         }
         if has_source && space.above_reserve() == 0 {
             self.restore_reserve().await?;
@@ -182,7 +187,6 @@ impl Copies {
 
 /// A quarter of the space for songs in whole GiB, and at least one.
 fn fitting_budget(space_bytes: u64) -> u64 {
-    const GIB: u64 = 1 << 30;
     (space_bytes / 4 / GIB).max(1) * GIB
 }
 
