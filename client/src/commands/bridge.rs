@@ -110,7 +110,7 @@ fn listen(
 ) -> Result<Listener, Failure> {
     let (cluster, folder) = (&target.cluster, options.cache_dir()?.join("songs"));
     let cannot = format!("can't use the song cache in {}", folder.display());
-    let cache = DiskCache::open(cluster.dialer().world(), folder, cache_mb.saturating_mul(1 << 20));
+    let cache = DiskCache::for_player(cluster.dialer().world(), folder, cache_mb, false);
     let config = ListenerConfig {
         dialer: cluster.dialer().clone(),
         cluster: cluster.id().to_vec(),
