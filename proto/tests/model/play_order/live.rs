@@ -48,17 +48,17 @@ impl Jam {
         answer
     }
 
-    fn go_live(&mut self, by: Person, kind: &str) -> EntryId {
+    pub fn go_live(&mut self, by: Person, kind: &str) -> EntryId {
         assert_eq!(self.change_live(by, Change::Start(start(kind))), Ok(()));
         self.room().live().expect("live sound").stream
     }
 
-    fn live_hold(&self) -> Option<Hold> {
+    pub fn live_hold(&self) -> Option<Hold> {
         self.room().live().expect("live sound").hold
     }
 
     /// The current song and its position, once all events have taken effect.
-    fn waiting_at(&mut self) -> (Option<Song>, Flicks) {
+    pub fn waiting_at(&mut self) -> (Option<Song>, Flicks) {
         self.now = self.now.max(self.room().last_effective());
         (self.heard(), self.room().at(self.now).position)
     }
@@ -72,7 +72,7 @@ impl Jam {
     }
 
     /// Plays the current song to its end, with a leader that looks a second before that.
-    fn hear_request(&mut self) -> Option<Song> {
+    pub fn hear_request(&mut self) -> Option<Song> {
         self.catch_up();
         let (song, _) = self.waiting_at();
         let end = self.room().at(self.now).until.expect("a song that plays");
