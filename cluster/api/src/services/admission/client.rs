@@ -22,8 +22,15 @@ use crate::config::origins::share_with_all;
 use crate::server::{ShareOwner, Tasks};
 use crate::services::http::parse_track;
 
-/// The only change that a borrowed speaker makes in its borrower's name.
-const RECORD_PLAYS: &str = "/jam.v1.Plays/Record";
+/// What a borrowed speaker needs in order to play. In every other call, its login has only its owner's rights.
+const BORROWED_CALLS: [&str; 6] = [
+    "/jam.v1.LiveChunks/Fetch",
+    "/jam.v1.Plays/Record",
+    "/jam.v1.Rooms/Watch",
+    "/jam.v1.Segments/Manifests",
+    "/jam.v1.Segments/Segment",
+    "/jam.v1.Time/Sync",
+];
 
 /// What a request comes in by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -130,7 +137,7 @@ impl Pass {
         people.allows(&principal, need)?;
         let mut who = Requester::new(people.clone(), principal);
         let speaker = request.headers().get(Speakers::HEADER).and_then(|run| run.to_str().ok());
-        if let Some(run) = speaker.filter(|_| need == Need::Read || call.name() == RECORD_PLAYS) {
+        if let Some(run) = speaker.filter(|_| BORROWED_CALLS.contains(&call.name())) {
             who = who.with_speaker(run);
         }
         if need == Need::Operate {
@@ -192,4 +199,16 @@ fn cached_by_all(mut response: Response, secs: i64) -> Response {
         share_with_all(response.headers_mut());
     }
     response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_calls_of_a_borrowed_speaker_exist() {
+        for name in BORROWED_CALLS {
+            assert_eq!(Call::of(name).name(), name);
+        }
+    }
 }
