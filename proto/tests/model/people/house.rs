@@ -189,6 +189,14 @@ fn a_speaker_returns_to_its_party_and_volume_and_the_borrowers_music_waits() {
 }
 
 #[test]
+fn a_speaker_that_the_cap_silences_returns() {
+    let mut home = Home::lent();
+    home.does(OPERATOR, Kind::SetCap(1));
+    home.does(CARL, Kind::Attach(attach("0000000000000002", Some(carls_room()))));
+    home.expect_returned();
+}
+
+#[test]
 fn a_loan_ends_with_the_borrowers_access() {
     let ends: [fn(&mut Cluster); 4] = [
         |it| assert_eq!(it.send_to(carls_room(), CARL, CARL, Command::Close), None),

@@ -72,6 +72,8 @@ impl Shard {
         }
         record.before_loan = None;
         self.speakers.put_house(record);
+        // The cap may have silenced a speaker that this one's owner has borrowed.
+        self.release_unused(owner, edit);
         Ok(())
     }
 
