@@ -99,7 +99,9 @@ pub(crate) async fn join_as(
         Session { options, args, commands, output, spec, user, identity, leave_at, has_moved };
     let mut departure = session.listen(target).await?;
     while let Some(Departure { cluster, to, volume }) = departure {
-        session.identity.start = Start::Silent;
+        // After a loan, a house speaker still takes the sound when its owner starts the music and no other one plays.
+        let volunteers = session.identity.is_house && session.identity.start != Start::Silent;
+        session.identity.start = if volunteers { Start::Remote } else { Start::Silent };
         session.has_moved = true;
         let room = match to {
             Move::To(room) => Some(room),

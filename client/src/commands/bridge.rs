@@ -124,7 +124,12 @@ async fn serve_room(
         listen(options, &away, cache, PlayerConfig { volume, ..player(sink, ahead_ns, normalizes) })
     };
     let status = bridge.status();
-    let relay = || Relay { ahead_ns, audience: audience(&status.borrow()) };
+    let relay = || {
+        let status = status.borrow();
+        // The readers of the stream's URLs and of the pipe hear nothing of another room.
+        let is_heard = status.devices.iter().any(|device| device.state == State::Playing);
+        Relay { ahead_ns, audience: audience(&status).filter(|_| is_heard) }
+    };
     let ended = house.run(own, start, relay, stop).await;
     let ended = ended.map_err(|failure| expelled::explain(failure, listener.room().as_deref()));
     // Without an answer, the leader drops the bridge within seconds.

@@ -299,6 +299,9 @@ impl Shard {
         if take.also && taker.asked_room != taker.room {
             account.expect_below(self.speakers.cap, &taker.id)?;
         }
+        // A borrowed speaker runs on its owner's machine, so it silences the borrower's others only when it was asked to.
+        let is_asked_alone = !taker.asked_room.is_empty() && !taker.asked_also;
+        let silences_others = !take.also && (!taker.is_borrowed || is_asked_alone);
         let at_ms = take.at_ms.min(now_ms + AHEAD_MS_MAX).max(0);
         for speaker in account.speakers.iter_mut().filter(|speaker| speaker.room == taker.room) {
             if speaker.id == taker.id {
@@ -307,11 +310,11 @@ impl Shard {
                 speaker.take = take.take;
                 speaker.delay_ms = take.delay_ms;
                 speaker.clear_request();
-            } else if !take.also {
+            } else if silences_others {
                 speaker.stop(at_ms);
             }
         }
-        if !take.also {
+        if silences_others {
             account.moved = self.speakers.revision.saturating_add(1);
         }
         account.enforce(self.speakers.cap, &taker.id, at_ms);

@@ -189,6 +189,15 @@ fn a_speaker_returns_to_its_party_and_volume_and_the_borrowers_music_waits() {
 }
 
 #[test]
+fn a_borrowed_speaker_does_not_silence_the_borrowers_others_unasked() {
+    let mut home = Home::lent();
+    home.does(CARL, Kind::Attach(attach("0000000000000002", Some(carls_room()))));
+    let take = wire::TakeSoundRequest { speaker: RUN.into(), take: 2, ..Default::default() };
+    home.does(BOB, Kind::Take(take));
+    assert_eq!(home.list(CARL).speakers.iter().filter(|speaker| speaker.sounds).count(), 2);
+}
+
+#[test]
 fn a_speaker_that_the_cap_silences_returns() {
     let mut home = Home::lent();
     home.does(OPERATOR, Kind::SetCap(1));
