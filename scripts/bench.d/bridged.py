@@ -1,4 +1,4 @@
-"""Three nodes, a room of noise, a bridge and recorded players: shared by bridge.py and the test stage `speakers`."""
+"""Nodes, a room of noise, a bridge and recorded players: shared by benchmarks and the tests of real speakers."""
 # mypy: allow-untyped-calls
 
 import argparse
@@ -23,7 +23,7 @@ REAL_TIME = ["chrt", "--rr", "10"]
 class Rig(contextlib.ExitStack):
     """Closing it ends its processes."""
 
-    def __init__(self, programs: str, card: str, folder: str, song_secs: int) -> None:
+    def __init__(self, programs: str, card: str, folder: str, song_secs: int, nodes: int = 3) -> None:
         super().__init__()
         # The processes have their own sessions, so they would outlive a terminated script.
         signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -34,20 +34,26 @@ class Rig(contextlib.ExitStack):
         may_raise = subprocess.run([*REAL_TIME, "true"], stderr=subprocess.DEVNULL).returncode == 0
         self.urgent = REAL_TIME if may_raise else []
         heard.write_song(self.raw, song_secs)
-        self.cluster = Jam(argparse.Namespace(bin=programs), folder, self.raw)
+        self.cluster = Jam(argparse.Namespace(bin=programs), folder, self.raw, nodes)
         self.callback(self.cluster.close)
         self.jam = [f"{self.cluster.bin}/jam", "--servers", self.cluster.servers, "--state-dir", f"{folder}/host"]
         self.jam += ["--cache-dir", f"{folder}/cache", "--deadline", "60"]
 
     def open_room(self, *songs: str) -> None:
+        self.start_nodes()
+        self.cluster.command("create", "Speakers")
+        if songs:
+            self.cluster.command("add", *songs)
+
+    def start_nodes(self) -> None:
+        """Starts those that are not running."""
         self.cluster.start_nodes()
 
         def are_ready() -> bool:
-            return [node.get("ready") for node in self.lines("cluster", "status")[-1].get("nodes", [])] == [True] * 3
+            nodes = self.lines("cluster", "status")[-1].get("nodes", [])
+            return [node.get("ready") for node in nodes] == [True] * len(self.cluster.ports)
 
         wait_for(are_ready, "the nodes are not ready", poll_secs=0.5)
-        self.cluster.command("create", "Speakers")
-        self.cluster.command("add", *songs)
 
     def lines(self, *words: str) -> list[dict[str, Any]]:
         """What `jam --json` prints, which may be an error."""
@@ -67,8 +73,8 @@ class Rig(contextlib.ExitStack):
         words = ["bridge", "--no-normalize", "--snapcast", "--allow-all", f"--snapcast-port={self.port}"]
         return self.start("bridge", [*self.jam, *words, *flags])
 
-    def join(self) -> Process:
-        return self.start("join", [*self.jam, "join", "--headless", "--no-normalize", "--host=alsa"])
+    def join(self, name: str = "join", ppm: float = 0) -> Process:
+        return self.start(name, [*self.jam, "join", "--headless", "--no-normalize", "--host=alsa"], ppm)
 
     def snapclient(self, name: str, port: int, ppm: float = 0, player: str = "alsa:buffer_time=160") -> Process:
         return self.start(

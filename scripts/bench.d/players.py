@@ -70,11 +70,11 @@ class Jam:
     # Whatever happens to the servers, the song goes on where it would be.
     keeps_place = True
 
-    def __init__(self, options, folder, raw):
+    def __init__(self, options, folder, raw, nodes=3):
         self.bin, self.folder, self.raw = os.path.abspath(options.bin), folder, raw
         self.homes = [f"{folder}/player{k}" for k in (1, 2, 3)]
-        self.ports = [free_port() for _ in range(3)]
-        self.nodes, self.way = [None] * 3, None
+        self.ports = [free_port() for _ in range(nodes)]
+        self.nodes, self.way = [None] * nodes, None
         self.servers = ",".join(f"127.0.0.1:{port}" for port in self.ports)
         self.song = f"{folder}/song.wav"
         with wave.open(self.song, "wb") as song, open(raw, "rb") as sound:
@@ -135,14 +135,14 @@ class Jam:
     def kill_all(self):
         for node in self.nodes:
             kill(node)
-        self.nodes = [None] * 3
+        self.nodes = [None] * len(self.ports)
 
     mend = start_nodes
 
     def close(self):
         for process in [self.way and self.way.process, *self.nodes]:
             stop(process)
-        self.nodes, self.way = [None] * 3, None
+        self.nodes, self.way = [None] * len(self.ports), None
 
 
 def kill(process):

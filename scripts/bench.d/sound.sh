@@ -25,6 +25,16 @@ bench_bridge() {
     "$venv/bin/python" scripts/bench.d/bridge.py --card "$out/card.so" --bin "$bin" ${runs:+"--runs=$runs"} "$@"
 }
 
+benchmark live "live sound from a pipe: skew, delay, and a node's CPU for ten listeners; beside snapserver" --secs 3 --settle-secs 6 --listeners 2
+bench_live() {
+    need_snapcast
+    install ffmpeg
+    python_packages numpy==2.2.6
+    programs jam-ear
+    build_card
+    "$venv/bin/python" scripts/bench.d/live.py --card "$out/card.so" --bin "$bin" ${runs:+"--runs=$runs"} "$@"
+}
+
 benchmark outputs "how far apart two players start, and how soon play is heard after a long pause: PulseAudio, PipeWire and the virtual card" --pauses 0
 bench_outputs() {
     install libasound2-plugins pulseaudio-utils
