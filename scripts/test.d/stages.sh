@@ -59,6 +59,14 @@ prepare() {
         unpack_server snapserver
         python_packages numpy==2.2.6
         ;;
+    live) install ffmpeg iproute2 python3; need_browser; python_packages numpy==2.2.6 ;;
+    live-sources)
+        prepare live
+        install pulseaudio-utils
+        unpack_server icecast2
+        unpack_server pulseaudio
+        unpack_server snapclient
+        ;;
     ignored)
         prepare web
         need_sound_servers
@@ -232,6 +240,15 @@ stage_speakers() {
     unshare --net true 2>/dev/null || { skip "the stage speakers" "needs root and network namespaces"; return; }
     JAM_BIN=$bin PYTHONPATH=scripts/bench.d "${venv:?}/bin/python" -B chaos/tests/speakers/test_speakers.py
 }
+
+# live_test NAME: runs chaos/tests/live/NAME.py.
+live_test() {
+    find_isolation --online
+    JAM_BIN=$bin PYTHONPATH=scripts/bench.d "${isolate[@]}" "${venv:?}/bin/python" -B "chaos/tests/live/$1.py"
+}
+
+stage_live() { live_test test_journey; }
+stage_live_sources() { live_test test_sources; }
 
 stage_all_scenarios() {
     local names name broken=()
