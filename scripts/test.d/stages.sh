@@ -69,6 +69,14 @@ prepare() {
         python_packages numpy==2.2.6
         ;;
     maloja) install ffmpeg iproute2 python3; need_maloja ;;
+    live) install ffmpeg iproute2 python3; need_browser; python_packages numpy==2.2.6 ;;
+    live-sources)
+        prepare live
+        install pulseaudio-utils
+        unpack_server icecast2
+        unpack_server pulseaudio
+        unpack_server snapclient
+        ;;
     ignored)
         prepare web
         need_sound_servers
@@ -252,6 +260,15 @@ stage_maloja() {
     JAM_BIN=$bin MALOJA=$target/tools/maloja/bin/maloja scripts/test.d/isolate \
         python3 -B -m unittest discover --verbose --start-directory chaos/tests/scrobbling
 }
+
+# live_test NAME: runs chaos/tests/live/NAME.py.
+live_test() {
+    find_isolation --online
+    JAM_BIN=$bin PYTHONPATH=scripts/bench.d "${isolate[@]}" "${venv:?}/bin/python" -B "chaos/tests/live/$1.py"
+}
+
+stage_live() { live_test test_journey; }
+stage_live_sources() { live_test test_sources; }
 
 stage_all_scenarios() {
     local names name broken=()
