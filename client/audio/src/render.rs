@@ -18,15 +18,14 @@ use jam_proto::room::Room;
 use jam_proto::sync::{Controller, DeviceClock, SharedMap};
 use jam_proto::time::{FLICKS_PER_SECOND, SharedTime};
 
-use super::ClockView;
 use super::due::{Due, Playhead};
 use super::gate::Window;
 use super::history::History;
 use super::library::Library;
 use super::mixer::Mixer;
-use super::report::PlayerState;
 use super::ring::{RingWriter, Stamp};
 use super::silence::{Silence, SilenceMeter};
+use super::{ClockView, PlayerState};
 pub use absence::Absence;
 
 /// How far ahead of the device audio is rendered. Less one turn of the player, this is the longest stall that causes no underrun.
