@@ -91,6 +91,7 @@ fn press(offline: &mut OfflinePlayer, key: RoomKey) -> Result<(), Failure> {
 
 fn block(look: &ListenerSnapshot, volume: Volume, with_keys: bool) -> Vec<String> {
     let view = LineView {
+            live: &Default::default(),
         order: None,
         room: look.room.as_deref(),
         now: look.now,
