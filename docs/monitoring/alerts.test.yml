@@ -154,3 +154,21 @@ tests:
         exp_alerts:
           - exp_labels: { job: jam, severity: warning }
             exp_annotations: { summary: "jam has had no backup for two days. Run `jam cluster backup`." }
+  - interval: 1m
+    input_series:
+      - { series: 'jam_choice_to_sound_seconds_bucket{job="jam",instance="a",outcome="sounded",le="3"}', values: 0+1x80 }
+      - { series: 'jam_choice_to_sound_seconds_bucket{job="jam",instance="a",outcome="sounded",le="30"}', values: 0+1x80 }
+      - { series: 'jam_choice_to_sound_seconds_bucket{job="jam",instance="a",outcome="sounded",le="+Inf"}', values: 0+1x80 }
+      - { series: 'jam_choice_to_sound_seconds_bucket{job="jam",instance="a",outcome="abandoned",le="3"}', values: 0x80 }
+      - { series: 'jam_choice_to_sound_seconds_bucket{job="jam",instance="a",outcome="abandoned",le="30"}', values: 0x30 1+1x49 }
+      - { series: 'jam_choice_to_sound_seconds_bucket{job="jam",instance="a",outcome="abandoned",le="+Inf"}', values: 0x30 1+1x49 }
+      - { series: 'jam_choice_to_sound_seconds_bucket{job="quiet",instance="a",outcome="sounded",le="3"}', values: 0x80 }
+      - { series: 'jam_choice_to_sound_seconds_bucket{job="quiet",instance="a",outcome="sounded",le="30"}', values: 0x45 1x34 }
+      - { series: 'jam_choice_to_sound_seconds_bucket{job="quiet",instance="a",outcome="sounded",le="+Inf"}', values: 0x45 1x34 }
+    alert_rule_test:
+      - { alertname: JamSongsSlowToStart, eval_time: 30m }
+      - alertname: JamSongsSlowToStart
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: { job: jam, severity: warning }
+            exp_annotations: { summary: "Songs that people choose in jam start late. Run `jam library status`, and look at the commits." }

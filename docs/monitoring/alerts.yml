@@ -83,6 +83,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Listeners of {{ $labels.job }} hear gaps. Look at the nodes' bandwidth, and at --renditions."
+      - alert: JamSongsSlowToStart
+        # One choice in ten takes over 3 s. A few choices say too little, since one long mix may need a minute.
+        expr: >-
+          histogram_quantile(0.9, sum by (job, le) (rate(jam_choice_to_sound_seconds_bucket[30m]))) > 3
+          and sum by (job) (increase(jam_choice_to_sound_seconds_bucket{le="+Inf"}[30m])) >= 5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Songs that people choose in {{ $labels.job }} start late. Run `jam library status`, and look at the commits."
       - alert: JamBackupTooOld
         # Only the node that gave a backup knows of it, and that node may be down.
         expr: time() - max by (job) (max_over_time(jam_backup_last_success_timestamp_seconds[2d])) > 2 * 24 * 3600

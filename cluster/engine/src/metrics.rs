@@ -1,9 +1,11 @@
 //! A node's Prometheus metrics.
 
+pub mod choices;
 pub mod evictions;
 pub mod labels;
 pub mod last_backup;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
@@ -16,6 +18,7 @@ use prometheus::{
 use tokio::time::Instant;
 
 use crate::error::api_error::ApiError;
+use crate::metrics::choices::Choices;
 use crate::metrics::evictions::Evictions;
 
 /// Upper bounds of the buckets of commit times, round trips and lags, in seconds.
@@ -45,6 +48,9 @@ pub struct Metrics {
     backup_failures: AtomicU64,
     /// Sessions that were closed to make room for others.
     pub evictions: Evictions,
+    /// How long people wait for the songs that they choose.
+    #[doc(hidden)]
+    pub choices: Arc<Choices>,
 }
 
 impl Default for Metrics {
@@ -86,6 +92,7 @@ impl Default for Metrics {
             stuck_connections: AtomicU64::default(),
             backup_failures: AtomicU64::default(),
             evictions: Evictions::default(),
+            choices: Arc::default(),
         }
     }
 }
@@ -184,6 +191,7 @@ impl Metrics {
         let help = "Times that a scheduled backup failed, or the removal of old ones.";
         page.counter("jam_backup_failures_total", help, self.backup_failures.load(Relaxed));
         self.evictions.write(page);
+        self.choices.write(page);
     }
 }
 

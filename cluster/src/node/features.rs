@@ -63,7 +63,8 @@ impl Parts {
         tasks.spawn(self.leader(joined.group).repeat(stations));
         let now_playing = self.open_scrobbling(&changes, &app_passwords, routes, tasks);
         let members = Arc::new(Members::new(catalog.lists.clone()));
-        let queueing = Queueing { changes, sources, members, waits: Arc::default() };
+        let choices = self.metrics.choices.clone();
+        let queueing = Queueing { changes, sources, members, waits: Arc::default(), choices };
         let recommender = Recommender::new(queueing.clone());
         self.open_radio(joined, &queueing.changes, &recommender, routes, tasks);
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));

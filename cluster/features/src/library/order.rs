@@ -76,16 +76,26 @@ impl Order for OrderService {
         request: Request<EditOrderRequest>,
     ) -> Result<Response<EditOrderReply>, Status> {
         let (who, mut asked) = (Requester::of(request.extensions()), request.into_inner());
-        who.expect_enter(&RoomCode::parse(&asked.room).map_err(ApiError::from)?).await?;
+        let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
+        who.expect_enter(&code).await?;
         // This node may itself repeat the proposal.
         if asked.request.is_empty() {
             asked.request = hex::encode(rand::random::<[u8; 16]>());
         }
         let caller = self.queueing.changes.caller(&who, &asked.user, &asked.request)?;
-        let Queueing { waits, sources, .. } = &self.queueing;
+        let Queueing { changes, choices, waits, sources, .. } = &self.queueing;
+        let choice = (asked.action == "play").then(|| choices.begin(&caller.request, true));
         let mut wait = waits.resume(sources, &caller, asked.report_progress);
         for _ in 0..ATTEMPTS_MAX {
             if let Some(reply) = self.attempt(&who, &caller, &asked, &mut wait).await? {
+                if let Some(choice) = choice.filter(|_| reply.preparing.is_none()) {
+                    let state = changes.group.read(Shard::clone);
+                    // The answer to a repeat has no song.
+                    match state.room(&code).filter(|_| reply.song.is_some()) {
+                        Some(room) => choice.applied(room, None, changes.clock.now()),
+                        None => choice.repeated(),
+                    }
+                }
                 return Ok(Response::new(reply));
             }
         }

@@ -1,6 +1,7 @@
 //! Queues a song, or the first of many. The song is on a majority of the nodes before its entry is proposed.
 
 mod prepare;
+mod reply;
 mod scheduled;
 mod several;
 mod waiting;
@@ -9,13 +10,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
+use jam_engine::metrics::choices::Choices;
 use jam_people::Requester;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{GroupKind, Item, ItemId, ItemState, Selection, Viewer, in_play_order};
-use jam_proto::order::RowId;
 use jam_proto::playlists::{LIKES, User};
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::time::SharedTime;
@@ -25,6 +26,8 @@ use jam_proto::wire::log::v1::{CursorPlan, QueueItem};
 use jam_proto::wire::v1::{Preparation, QueueReply, QueueRequest};
 use tokio::time::Instant;
 
+pub(super) use self::reply::describe;
+use self::reply::describe_rows;
 pub use self::waiting::Waits;
 pub(super) use self::waiting::{Wait, is_temporary};
 use super::changes::{Changes, operation, viewer};
@@ -44,6 +47,7 @@ pub struct Queueing {
     pub sources: Arc<Sources>,
     pub members: Arc<Members>,
     pub waits: Arc<Waits>,
+    pub choices: Arc<Choices>,
 }
 
 enum Begun {
@@ -76,6 +80,7 @@ impl Queueing {
             request.request = hex::encode(rand::random::<[u8; 16]>());
         }
         let caller = self.changes.caller(who, &request.user, &request.request)?;
+        let choice = self.choices.begin(&caller.request, request.when == "now");
         let (code, state) = (RoomCode::parse(&request.room)?, self.changes.current().await?);
         let (viewer, earlier) = (viewer(&state, who, &request.room)?, state.answer_to(&caller));
         if request.id == LIKES {
@@ -111,6 +116,10 @@ impl Queueing {
             },
         };
         let (state, entry) = (self.changes.group.read(Shard::clone), EntryId(answer.value));
+        match state.room(&code).filter(|_| item.is_some()) {
+            Some(room) => choice.applied(room, Some(entry), self.changes.clock.now()),
+            None => choice.repeated(),
+        }
         describe_rows(&state, &code, entry, &mut reply);
         let QueueReply { song, frames, sample_rate, .. } =
             describe(&state, &viewer, &code, entry, item).unwrap_or_default();
@@ -298,18 +307,6 @@ pub(super) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> O
     }
 }
 
-/// Adds the row of a new entry, and how many of the songs requested with it were accepted.
-fn describe_rows(state: &Shard, room: &RoomCode, entry: EntryId, reply: &mut QueueReply) {
-    let order = state.stored_order(room);
-    let id = order.and_then(|order| order.row_of(entry)).unwrap_or(RowId::Request(entry.0));
-    reply.row = id.to_string();
-    let rows = || order.into_iter().flat_map(|order| order.current.iter().chain(&order.requests));
-    if let Some(first) = rows().find(|row| row.id == id && row.group != 0) {
-        let accepted = rows().filter(|row| row.group == first.group).count() as u32 - 1;
-        (reply.following, reply.left_out) = (accepted, reply.following.saturating_sub(accepted));
-    }
-}
-
 /// An id from a request.
 pub fn parse_id(id: &str) -> Result<Selection, Rejection> {
     Selection::parse(id).ok_or_else(|| Rejection::item_unknown(&"such id"))
@@ -375,26 +372,4 @@ fn explain_unplayable(state: &Shard, item: &Item, subject: &str) -> Result<(), R
         ErrorCode::NotCopied,
         format!("{subject} has no copy on the nodes, and {why}"),
     ))
-}
-
-/// The song of a new entry, unless that has left the room again.
-pub(super) fn describe(
-    state: &Shard,
-    viewer: &Viewer,
-    room: &RoomCode,
-    entry: EntryId,
-    item: Option<ItemId>,
-) -> Option<QueueReply> {
-    let entry = state.room(room)?.entry(entry)?;
-    let items = state.library().items_of(entry.track).filter(|it| state.may_use(viewer, it));
-    let song = match items.max_by_key(|it| Some(it.id) == item) {
-        Some(item) => rows::song(state, item),
-        None => rows::track(entry.track, state.track(&entry.track)?),
-    };
-    Some(QueueReply {
-        song: Some(song),
-        frames: entry.frames,
-        sample_rate: entry.sample_rate,
-        ..QueueReply::default()
-    })
 }

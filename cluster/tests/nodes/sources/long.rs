@@ -1,5 +1,8 @@
 //! Songs that take long to prepare.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
 use bytes::Bytes;
 use futures_util::stream;
 use jam_proto::command::{Command, RoomCommand};
@@ -16,6 +19,15 @@ use super::disk::Fault;
 use super::folder::Music;
 use super::node::Node;
 use crate::cluster::{channel, wait};
+use crate::figures::figure;
+
+fn metrics(node: &Node) -> String {
+    let mut stream = TcpStream::connect(&node.address).expect("a node");
+    stream.write_all(b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n").expect("sent");
+    let mut page = String::new();
+    stream.read_to_string(&mut page).expect("a page");
+    page
+}
 
 async fn create_room(node: &Node) -> RoomCode {
     let rooms = RoomsClient::new(channel(&node.address));
@@ -40,6 +52,7 @@ async fn a_slow_copy_is_answered_with_progress_until_its_song_is_queued() {
         id: "song-1".into(),
         request: "once".into(),
         user: "ann".into(),
+        when: "now".into(),
         report_progress: true,
         ..QueueRequest::default()
     };
@@ -54,6 +67,12 @@ async fn a_slow_copy_is_answered_with_progress_until_its_song_is_queued() {
     node.disk.set(Fault::None);
     let queued = wait("the entry", async || ask().await.filter(|it| it.preparing.is_none())).await;
     assert_eq!((queued.entry, queued.frames), (1, 8000));
+
+    // Each answer with progress has taken a second.
+    let page = metrics(&node);
+    let sounded = |name: &str| figure(&page, &format!("jam_choice_to_sound_seconds_{name}"));
+    assert_eq!(sounded("count{outcome=\"sounded\"}"), Some(1.0), "{page}");
+    assert_eq!(sounded("bucket{outcome=\"sounded\",le=\"1\"}"), Some(0.0), "{page}");
 }
 
 #[tokio::test]

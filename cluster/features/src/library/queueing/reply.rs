@@ -1,0 +1,48 @@
+//! What the reply to a request says about its new entry.
+
+use jam_proto::ids::{EntryId, RoomCode};
+use jam_proto::library::{ItemId, Viewer};
+use jam_proto::order::RowId;
+use jam_proto::shard::Shard;
+use jam_proto::wire::v1::QueueReply;
+
+use crate::library::rows;
+
+/// Adds the row of a new entry, and how many of the songs requested with it were accepted.
+pub(super) fn describe_rows(
+    state: &Shard,
+    room: &RoomCode,
+    entry: EntryId,
+    reply: &mut QueueReply,
+) {
+    let order = state.stored_order(room);
+    let id = order.and_then(|order| order.row_of(entry)).unwrap_or(RowId::Request(entry.0));
+    reply.row = id.to_string();
+    let rows = || order.into_iter().flat_map(|order| order.current.iter().chain(&order.requests));
+    if let Some(first) = rows().find(|row| row.id == id && row.group != 0) {
+        let accepted = rows().filter(|row| row.group == first.group).count() as u32 - 1;
+        (reply.following, reply.left_out) = (accepted, reply.following.saturating_sub(accepted));
+    }
+}
+
+/// The song of a new entry, unless that has left the room again.
+pub(in crate::library) fn describe(
+    state: &Shard,
+    viewer: &Viewer,
+    room: &RoomCode,
+    entry: EntryId,
+    item: Option<ItemId>,
+) -> Option<QueueReply> {
+    let entry = state.room(room)?.entry(entry)?;
+    let items = state.library().items_of(entry.track).filter(|it| state.may_use(viewer, it));
+    let song = match items.max_by_key(|it| Some(it.id) == item) {
+        Some(item) => rows::song(state, item),
+        None => rows::track(entry.track, state.track(&entry.track)?),
+    };
+    Some(QueueReply {
+        song: Some(song),
+        frames: entry.frames,
+        sample_rate: entry.sample_rate,
+        ..QueueReply::default()
+    })
+}
