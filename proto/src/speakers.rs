@@ -44,7 +44,7 @@ impl Speakers {
         self.accounts.get(&person).map(AsRef::as_ref)
     }
 
-    /// All accounts that have a speaker, a bookmark or the notice of a takeover.
+    /// All accounts that have a speaker, a bookmark, a sleep timer or the notice of a takeover.
     pub fn accounts(&self) -> impl Iterator<Item = (PersonId, &AccountSpeakers)> {
         self.accounts.iter().map(|(person, account)| (*person, account.as_ref()))
     }
@@ -58,7 +58,9 @@ impl Speakers {
         let earlier = self.of(person).into_iter().flat_map(|earlier| &earlier.speakers);
         let shared = earlier.chain(&account.speakers).filter_map(|it| self.house.get(&it.house));
         let viewers: Vec<_> = shared.flat_map(StoredHouseSpeaker::users).collect();
-        if account.speakers.is_empty() && account.bookmark.is_none() && account.takeover.is_none() {
+        let has_state =
+            account.bookmark.is_some() || account.takeover.is_some() || account.sleep.is_some();
+        if account.speakers.is_empty() && !has_state {
             self.accounts.remove(&person);
         } else {
             self.accounts.insert(person, Arc::new(account));

@@ -8,4 +8,5 @@ pub mod offline;
 pub mod plays;
 pub mod podcasts;
 pub mod retention;
+pub mod sleep;
 pub mod speakers;

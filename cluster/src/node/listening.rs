@@ -8,6 +8,7 @@ use jam_features::listening::bridges::BridgesService;
 use jam_features::listening::heartbeats::{DropDeadSpeakers, Liveness};
 use jam_features::listening::plays::PlaysService;
 use jam_features::listening::retention::FoldOldPlays;
+use jam_features::listening::sleep::EndSleepTimers;
 use jam_features::listening::speakers::SpeakersService;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::heartbeats_server::HeartbeatsServer;
@@ -30,6 +31,7 @@ impl Parts {
         tasks.spawn(liveness.clone().relay_to_leader(changes.forwarder.clone()));
         tasks
             .spawn(leader.clone().repeat(DropDeadSpeakers::new(liveness.clone(), bridges.clone())));
+        tasks.spawn(leader.clone().repeat(EndSleepTimers::default()));
         tasks.spawn(leader.repeat(FoldOldPlays::new(changes.clone())));
         let plays = Arc::new(PlaysService::new(changes.clone(), blobs.clone()));
         let speakers = Arc::new(SpeakersService {

@@ -129,7 +129,7 @@ fn needed_for_social(change: &log::SocialChange) -> FeatureLevel {
 fn needed_for_speakers(change: &log::SpeakersChange) -> FeatureLevel {
     use log::speakers_change::Kind;
     let by_kind = match &change.kind {
-        Some(Kind::Share(_)) => FeatureLevel::HOUSE,
+        Some(Kind::Share(_) | Kind::SetSleep(_) | Kind::EndSleep(_)) => FeatureLevel::HOUSE,
         Some(Kind::Attach(attach)) if attach.is_house => FeatureLevel::HOUSE,
         Some(Kind::Send(send)) if House::is_id(&send.speaker) => FeatureLevel::HOUSE,
         Some(Kind::Adjust(adjust)) if House::is_id(&adjust.speaker) => FeatureLevel::HOUSE,

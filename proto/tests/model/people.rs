@@ -7,6 +7,7 @@ mod library;
 mod members;
 mod playlists;
 mod plays;
+mod sleep;
 mod speakers;
 mod steps;
 

@@ -77,6 +77,7 @@ impl SpeakersService {
             Kind::Attach(attach) => (attach.speaker.clone(), ""),
             Kind::Take(take) => (take.speaker.clone(), ""),
             Kind::Detach(speaker) => (speaker.clone(), ""),
+            Kind::SetSleep(sleep) => (String::new(), sleep.request.as_str()),
             _ => (String::new(), ""),
         };
         let caller = self.changes.caller(&who, "", id)?;
@@ -199,6 +200,15 @@ impl Speakers for SpeakersService {
             Kind::Share(ShareSpeaker { speaker, person, invite, withdraw })
         };
         self.change(request, share).await
+    }
+
+    async fn set_sleep(&self, request: Request<wire::SetSleepRequest>) -> Reply<SpeakerList> {
+        let in_force = self.changes.current().await?.level();
+        if in_force < FeatureLevel::HOUSE {
+            let needed = FeatureLevel::HOUSE;
+            return Err(ApiError::LevelNeeded { command: "a sleep timer", needed, in_force }.into());
+        }
+        self.change(request, Kind::SetSleep).await
     }
 
     async fn set_cap(&self, request: Request<wire::SpeakerCap>) -> Reply<wire::SpeakerCap> {

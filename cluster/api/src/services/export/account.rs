@@ -55,6 +55,7 @@ impl ExportService {
             fields.extend(identity.map(|identity| ("identity", identity)));
             fields.extend(speakers.map(|list| {
                 let house = list.house.iter().map(house_speaker);
+                let house = house.chain(list.sleep.iter().map(sleep_timer));
                 ("speakers", list.speakers.iter().map(speaker).chain(house).collect())
             }));
             format!("{{\n{}", fields.into_iter().map(field).collect::<String>())
@@ -108,6 +109,13 @@ fn house_speaker(it: &wire::HouseSpeaker) -> Value {
     json!({
         "type": "house_speaker", "id": it.id, "title": it.name, "name": it.name, "owner": it.owner,
         "shared_with": it.shared_with,
+    })
+}
+
+fn sleep_timer(it: &wire::SleepTimer) -> Value {
+    json!({
+        "type": "sleep_timer", "id": it.room, "title": "Sleep timer", "room": it.room, "at_ms": it.at_ms,
+        "after_song": it.after_song, "mutes": it.mutes,
     })
 }
 

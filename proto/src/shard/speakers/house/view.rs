@@ -35,6 +35,7 @@ impl Shard {
             room: row.room.clone(),
             house: vec![self.house_speaker(person, record)],
             takeover: None,
+            sleep: None,
         }
     }
 

@@ -1,0 +1,118 @@
+//! Sleep timers that the cluster keeps. Bob's room has played songs of 600 s since second 100.
+
+use jam_proto::command::Command;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{EntryId, PersonId};
+use jam_proto::level::FeatureLevel;
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::speakers_change::Kind;
+use jam_proto::wire::log::v1::{RaiseLevel, SpeakersChange};
+use jam_proto::wire::v1::{AttachSpeakerRequest, SetSleepRequest, SpeakerList};
+
+use super::plays::caller;
+use super::steps::{Cluster, id, room};
+use super::{BOB, GUEST};
+
+struct Bedroom(Cluster);
+
+impl Bedroom {
+    fn new(after_secs: u32, mutes: bool) -> Self {
+        let mut bedroom = Self(Cluster::playing());
+        bedroom.0.apply(Op::RaiseLevel(RaiseLevel { level: FeatureLevel::HOUSE.0 }));
+        let speaker = AttachSpeakerRequest {
+            speaker: "0000000000000001".into(),
+            name: "bedside".into(),
+            room: room().to_string(),
+            sounds: true,
+            ..Default::default()
+        };
+        assert_eq!(bedroom.change(BOB, Kind::Attach(speaker)), Ok(()));
+        assert_eq!(bedroom.change(BOB, timer(after_secs, mutes)), Ok(()));
+        bedroom
+    }
+
+    fn change(&mut self, device: u8, kind: Kind) -> Result<(), ErrorCode> {
+        let change = SpeakersChange { caller: caller(device), kind: Some(kind), is_bridged: false };
+        self.0.apply_checked(Op::Speakers(Box::new(change))).map_err(|it| it.code())
+    }
+
+    /// The leader proposes the end at this second.
+    fn end_at(&mut self, secs: i64) {
+        self.0.now_secs = secs;
+        let kind = Some(Kind::EndSleep(id(BOB)));
+        let change = SpeakersChange { caller: None, kind, is_bridged: false };
+        self.0.apply_checked(Op::Speakers(Box::new(change))).expect("it is applied");
+    }
+
+    fn list(&self) -> SpeakerList {
+        self.0.shard.speaker_list(PersonId([BOB; 16]))
+    }
+
+    /// Whether the room plays, whether the speaker is muted, and whether the timer runs.
+    fn state(&self) -> (bool, bool, bool) {
+        let is_playing = self.0.shard.room(&room()).is_some_and(|room| room.is_playing());
+        (is_playing, self.list().speakers[0].muted, self.list().sleep.is_some())
+    }
+}
+
+fn timer(after_secs: u32, mutes: bool) -> Kind {
+    let room = room().to_string();
+    Kind::SetSleep(SetSleepRequest { room, after_secs, mutes, request: String::new() })
+}
+
+#[test]
+fn a_timer_pauses_the_room_once_and_not_early() {
+    let mut bedroom = Bedroom::new(300, false);
+    bedroom.end_at(397);
+    assert_eq!(bedroom.state(), (true, false, true));
+    bedroom.end_at(400);
+    assert_eq!(bedroom.state(), (false, false, false));
+    bedroom.0.does(BOB, Command::Play { entry: None });
+    bedroom.end_at(401);
+    assert_eq!(bedroom.state(), (true, false, false));
+}
+
+#[test]
+fn a_timer_can_mute_the_speakers_while_the_room_plays_on() {
+    let mut bedroom = Bedroom::new(300, true);
+    bedroom.end_at(400);
+    assert_eq!(bedroom.state(), (true, true, false));
+}
+
+#[test]
+fn the_end_of_the_song_follows_a_skip() {
+    let mut bedroom = Bedroom::new(0, false);
+    bedroom.0.now_secs = 200;
+    bedroom.0.does(BOB, Command::Skip { entry: EntryId(room_entry(&bedroom, 200)) });
+    let now = SharedTime::from_millis(201_000);
+    let end = bedroom.0.shard.sleep_ends_at(PersonId([BOB; 16]), now);
+    assert_eq!(end.map(SharedTime::as_millis), Some(800_000));
+    bedroom.end_at(700);
+    assert_eq!(bedroom.state(), (true, false, true));
+    bedroom.end_at(799);
+    assert_eq!(bedroom.state(), (false, false, false));
+}
+
+fn room_entry(bedroom: &Bedroom, secs: i64) -> u64 {
+    let room = bedroom.0.shard.room(&room()).expect("it is open");
+    room.at(SharedTime::from_millis(secs * 1000)).entry.expect("a song").id.0
+}
+
+#[test]
+fn a_timer_that_is_off_or_long_overdue_stops_nothing() {
+    let mut overdue = Bedroom::new(300, false);
+    overdue.end_at(1_100);
+    assert_eq!(overdue.state(), (true, false, false));
+    let mut off = Bedroom::new(300, false);
+    assert_eq!(off.change(BOB, Kind::SetSleep(SetSleepRequest::default())), Ok(()));
+    off.end_at(400);
+    assert_eq!(off.state(), (true, false, false));
+}
+
+#[test]
+fn a_guest_and_a_time_of_over_a_day_are_refused() {
+    let mut bedroom = Bedroom::new(300, false);
+    assert!(bedroom.change(GUEST, timer(300, false)).is_err());
+    assert_eq!(bedroom.change(BOB, timer(86_401, false)), Err(ErrorCode::Invalid));
+}
