@@ -7,6 +7,6 @@ pub use jam_audio::{
     SongFiles, SongSource, TRIM_MS_MAX, Trims, VIRTUAL_RATE, VirtualSpec, clocks, list_outputs,
 };
 pub(crate) use jam_audio::{
-    CHANNELS, Input, Resampler, Window, correlate, cross_fade, find_output, open_host,
+    CHANNELS, Channel, Input, Resampler, Window, correlate, cross_fade, find_output, open_host,
     stream_time_ns,
 };

@@ -2,6 +2,7 @@
 
 mod absent_party;
 mod awaited;
+pub(crate) mod channel;
 mod complete;
 mod config_file;
 pub(crate) mod double_click;
@@ -14,6 +15,7 @@ pub(crate) mod hosts;
 pub(crate) mod known_rooms;
 mod logins;
 mod own_rooms;
+mod players;
 mod position;
 pub(crate) mod target;
 mod tls;
@@ -186,7 +188,7 @@ impl Cli {
 
 /// The parser of all commands: those of [`Cli`], and those of [`AnyVerb`].
 pub(crate) fn command() -> Command {
-    AnyVerb::extend(Cli::command())
+    AnyVerb::extend(Cli::command()).mut_subcommands(channel::extend)
 }
 
 /// As [`Cli::read`], with any parser.
@@ -202,6 +204,7 @@ pub(crate) fn read<V>(
     let words = double_click::command_line();
     let read = command.try_get_matches_from_mut(with_plain_offsets(words)).and_then(|matches| {
         volume::VolumeSource::note(&matches);
+        channel::note(&matches);
         let is_room_typed = matches.value_source("default_room") == Some(ValueSource::CommandLine);
         Options::from_arg_matches(&matches)
             .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))

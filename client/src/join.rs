@@ -34,10 +34,11 @@ use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use crate::audio::{self, OutputSpec, PlayerConfig, Trims};
+use crate::audio::{self, Channel, OutputSpec, PlayerConfig, Trims};
 use crate::cli::target::Target;
 use crate::cli::{JoinArgs, Options};
 use crate::error::Failure;
+use crate::listener::output_claim::OutputClaim;
 use crate::listener::speaker::standby::{Assignment, Standby};
 use crate::listener::speaker::{Speaker, Start};
 use crate::listener::{Listener, ListenerConfig};
@@ -98,12 +99,12 @@ pub(crate) async fn join_as(
     let mut session =
         Session { options, args, commands, output, spec, user, identity, leave_at, has_moved };
     let mut departure = session.listen(target).await?;
-    while let Some(Departure { cluster, to, volume }) = departure {
+    while let Some(Departure { cluster, to, volume, channel }) = departure {
         session.identity.start = Start::Silent;
         session.has_moved = true;
         let room = match to {
             Move::To(room) => Some(room),
-            Move::Ask => Box::pin(session.stand_by(&cluster, volume)).await?,
+            Move::Ask => Box::pin(session.stand_by(&cluster, volume, channel)).await?,
         };
         let Some(room) = room else { break };
         departure = session.listen(Some(Target::new(options, cluster, room))).await?;
@@ -124,8 +125,11 @@ pub(crate) async fn play_offline(
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
     let memory = DeviceMemory::open(options, "", args.volume)?;
     let args = &JoinArgs { volume: memory.get().volume, ..args.clone() };
-    let (config, output) = (player_config(spec, args, options.trims()?), options.output());
+    let (config, output) = (player_config(spec.clone(), args, options.trims()?), options.output());
     let mut player = OfflinePlayer::start(options.author()?, config, downloaded, queue)?;
+    player.player.set_channel(memory.get().channel);
+    player.claim =
+        OutputClaim::start(&options.state_dir()?, &spec, &RoomCode::OUTSIDE, &player.player);
     let showing = async {
         match !args.headless && !args.plain && screen::can_be_full(output) {
             true => tui::offline::run(&mut player, args, output).await,
@@ -158,6 +162,7 @@ struct Departure {
     cluster: ClusterConnection,
     to: Move,
     volume: u8,
+    channel: Channel,
 }
 
 impl Session<'_> {
@@ -172,6 +177,8 @@ impl Session<'_> {
             None => Target::find(options, args.room.word()).await?,
         };
         target.used(None);
+        let Identity { claims_output, is_host, .. } = self.identity;
+        let _registered = claims_output.then(|| target.register_player(options, is_host));
         let mut tasks = JoinSet::new();
         let mut listening = self.start(&target, cache, &mut tasks)?;
         let cluster = target.cluster.with_directory(listening.listener.nodes().clone());
@@ -196,6 +203,7 @@ impl Session<'_> {
         let outlives = ended.as_ref().is_err_and(|failure| self.outlive(&device, failure));
         let next = device.moves_to.borrow().clone().or(outlives.then_some(Move::Ask));
         let volume = device.own_volume();
+        let channel = device.channel();
         let has_opened = listener.player().has_opened();
         let status = device.stop(listener).await;
         tasks.shutdown().await;
@@ -213,7 +221,7 @@ impl Session<'_> {
         if !self.identity.is_host || output.is_json() || options.verbose {
             output.show_last(|| summary.to_json(&status), || summary.to_text(&status));
         }
-        Ok(next.map(|to| Departure { cluster, to, volume }))
+        Ok(next.map(|to| Departure { cluster, to, volume, channel }))
     }
 
     /// Keeps a house speaker running after its room is closed, or after it is put out of a room that it was sent to. Returns
@@ -239,6 +247,7 @@ impl Session<'_> {
         &self,
         cluster: &ClusterConnection,
         volume: u8,
+        channel: Channel,
     ) -> Result<Option<RoomCode>, Failure> {
         let Identity { id, name, .. } = &self.identity;
         let standby = Standby::new(cluster.directory(), *id, name, volume);
@@ -246,9 +255,27 @@ impl Session<'_> {
             let cluster = assignment.connection(cluster);
             let room = &assignment.room;
             let config = self.config(&cluster, room, self.open_cache()?, assignment.volume())?;
-            Listener::start_with_output(config, cluster.directory(), true)
+            self.start_listener(config, &cluster, channel, true)
         };
         house::stand_by(&standby, start, self.leave_at, self.output.is_json()).await
+    }
+
+    fn start_listener(
+        &self,
+        config: ListenerConfig,
+        cluster: &ClusterConnection,
+        channel: Channel,
+        waits_for_output: bool,
+    ) -> Result<Listener, Failure> {
+        let room = config.room.clone();
+        let mut listener =
+            Listener::start_with_output(config, cluster.directory(), waits_for_output)?;
+        listener.player().set_channel(channel);
+        if self.identity.claims_output {
+            let state_dir = self.options.state_dir()?;
+            listener.claim = OutputClaim::start(&state_dir, &self.spec, &room, listener.player());
+        }
+        Ok(listener)
     }
 
     fn config(
@@ -290,11 +317,12 @@ impl Session<'_> {
         tasks: &mut JoinSet<()>,
     ) -> Result<Listening, Failure> {
         let (Target { cluster, room, .. }, Self { options, args, spec, user, .. }) = (target, self);
-        let Identity { id, name, start, is_host, waits_for_output, is_house } = &self.identity;
+        let Identity { id, name, start, is_host, waits_for_output, is_house, .. } = &self.identity;
         let memory = DeviceMemory::open(options, if *is_host { HOST } else { name }, args.volume)?;
         let remembered = memory.get();
         let config = self.config(cluster, room, cache, remembered.volume)?;
-        let listener = Listener::start_with_output(config, cluster.directory(), *waits_for_output)?;
+        let listener =
+            self.start_listener(config, cluster, remembered.channel, *waits_for_output)?;
         let is_json = self.output.is_json();
         // People start the other players in order to hear them. `jam host` is also started by a reboot.
         let was_silent = *is_host && remembered.is_silent && *start == Start::Sounding;
@@ -307,6 +335,9 @@ impl Session<'_> {
         // The list has the volume of a house speaker that was sent here.
         if !(*is_house && self.has_moved) {
             device.restore(&listener, was_silent);
+        }
+        if !self.has_moved {
+            device.mention_channel();
         }
         let here = presence::watch(listener.nodes().clone(), room.clone(), tasks);
         let mut listening = Listening::new(listener, device, user.clone(), here, is_json);

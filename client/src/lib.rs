@@ -55,6 +55,7 @@ pub mod cli;
 mod commands;
 mod compat;
 pub mod error;
+mod held_file;
 mod join;
 pub mod listener;
 pub mod net;

@@ -19,9 +19,11 @@ pub(crate) mod bridge_link;
 pub mod clock;
 pub mod follow;
 mod live;
+pub(crate) mod output_claim;
 pub mod plays;
 pub(crate) mod positions;
 pub(crate) mod reaction;
+mod relay;
 mod retry;
 pub mod speaker;
 mod wanted;
@@ -53,6 +55,8 @@ use crate::error::Failure;
 use crate::listener::clock::{Clock, ClockConfig, Commits};
 use crate::listener::follow::{FollowConfig, Followed, Follower, Way};
 use crate::listener::live::{LiveFetcher, RoomRelays};
+use crate::listener::output_claim::{Demand, OutputClaim};
+pub(crate) use crate::listener::relay::Relay;
 use crate::listener::wanted::wanted_tracks;
 use crate::net::connection::Dialer;
 use crate::net::connection::nodes::NodeDirectory;
@@ -110,21 +114,8 @@ pub struct Listener {
     following: Fuse<BoxFuture<'static, Failure>>,
     tasks: JoinSet<()>,
     pub(crate) relay: Option<Relay>,
-}
-
-/// Adjusts the reports of a listener that relays its audio to other devices.
-pub(crate) struct Relay {
-    /// How far its player runs ahead. This is subtracted from the reported `need_ns`, or it would delay everybody's commands.
-    pub ahead_ns: i64,
-    /// A label for the devices that it plays to. Without any it sends no reports, and so does not count as a listener.
-    pub audience: Option<String>,
-}
-
-impl Relay {
-    fn adapt(&self, report: wire::ListenerReport) -> Option<wire::ListenerReport> {
-        let need_ns = report.need_ns.map(|ns| (ns - self.ahead_ns).max(0));
-        Some(wire::ListenerReport { device: self.audience.clone()?, need_ns, ..report })
-    }
+    /// `None`: it sounds whatever other players do.
+    pub(crate) claim: Option<OutputClaim>,
 }
 
 /// The state of a listener at one moment.
@@ -232,6 +223,7 @@ impl Listener {
             following: follower.run().boxed().fuse(),
             tasks,
             relay: None,
+            claim: None,
         })
     }
 
@@ -302,6 +294,15 @@ impl Listener {
     /// Whether at least one second of an entry's song, from `frame` on, is on this machine.
     pub fn has_sound(&self, entry: &Entry, frame: u64) -> bool {
         self.songs.has(&entry.track, frame, frame + u64::from(entry.sample_rate))
+    }
+
+    /// Tells the claim on the output, if there is one, whether this listener has the sound. `takes` counts its hand-offs.
+    pub(crate) fn update_claim(&self, snapshot: &ListenerSnapshot, takes: u32) {
+        let Some(claim) = &self.claim else { return };
+        let window = self.player.window();
+        let has_sound = window.is_open() || snapshot.now.is_some_and(|now| now < window.until);
+        let is_room_playing = snapshot.room.as_ref().is_some_and(|room| room.is_sounding());
+        claim.update(&self.player, Demand { has_sound, is_room_playing, takes });
     }
 
     /// What the chunks tell of the live sound that was wanted at the last [`Listener::look`].
@@ -382,17 +383,5 @@ impl Listener {
     fn need_ns(&self, status: &PlayerStatus) -> Option<i64> {
         let expected_ns = || Some(self.way.ns()? + status.response.reach_ns?);
         status.response.need_ns.or_else(expected_ns)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_bridge_leaves_its_buffer_out_of_its_need() {
-        let relay = Relay { ahead_ns: 500_000_000, audience: Some("bridge".into()) };
-        let report = wire::ListenerReport { need_ns: Some(545_000_000), ..Default::default() };
-        assert_eq!(relay.adapt(report).and_then(|it| it.need_ns), Some(45_000_000));
     }
 }

@@ -33,6 +33,7 @@ use jam_world::Clock;
 mod alsa;
 #[doc(hidden)]
 pub mod capture;
+mod channel;
 pub mod clocks;
 mod cpal_device;
 mod cpal_stream;
@@ -70,6 +71,8 @@ mod trims;
 mod virtual_device;
 mod wav;
 
+#[doc(hidden)]
+pub use channel::Channel;
 pub use cpal_device::{OutputInfo, find as find_output, list_outputs, open_host};
 pub use files::SongFiles;
 pub use gate::Window;

@@ -1,13 +1,17 @@
 //! The player, which periodically renders ahead of the device and publishes what is sounding.
 
+mod shared;
+
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use jam_proto::time::{Flicks, SharedTime};
 use jam_world::{Pacer, World};
 
+use self::shared::Shared;
+use super::channel::Channel;
 use super::clocks::ClockPair;
 use super::gate::Window;
 use super::library::Library;
@@ -20,27 +24,13 @@ use super::ring::ring;
 use super::trace::{Context, Trace};
 use super::virtual_device::VIRTUAL_RATE;
 use super::{
-    AudioError, OutputSpec, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus, Trims, periodic,
+    AudioError, OutputSpec, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus, periodic,
 };
 
 /// Plays a room on one output. Stops when dropped.
 pub struct Player {
     shared: Arc<Shared>,
     turns: Box<dyn Pacer>,
-}
-
-struct Shared {
-    /// The bits of an `f32`.
-    volume: AtomicU32,
-    muted: AtomicBool,
-    has_opened: AtomicBool,
-    window: Mutex<Window>,
-    /// The trim that overrides the saved ones for all devices, if it is set.
-    trim_ns: Mutex<Option<i64>>,
-    /// The timestamps of the room's changes that were announced to the player since its last turn.
-    changes: Mutex<Vec<SharedTime>>,
-    status: Mutex<PlayerStatus>,
-    live: Arc<LiveChunks>,
 }
 
 /// The time between two turns of the player's loop. A turn costs as much as decoding a tenth of this time, so turns are rare. The
@@ -92,6 +82,9 @@ impl Player {
             trim_ns: Mutex::new(config.trim_ns),
             changes: Mutex::default(),
             status: Mutex::default(),
+            channel: AtomicUsize::default(),
+            is_yielding: Arc::default(),
+            output_id: Mutex::default(),
             live: Arc::default(),
         });
         let urgent = config.urgent;
@@ -120,6 +113,25 @@ impl Player {
     #[doc(hidden)]
     pub fn live_chunks(&self) -> &Arc<LiveChunks> {
         &self.shared.live
+    }
+
+    /// The id of the device that was open last, as `jam outputs` lists it. It is empty before that, and for a virtual device.
+    #[doc(hidden)]
+    pub fn output_id(&self) -> String {
+        self.shared.output_id().clone()
+    }
+
+    /// While this is set, the player is silent as if it were muted. It reads it at each turn.
+    #[doc(hidden)]
+    pub fn yielding(&self) -> &Arc<AtomicBool> {
+        &self.shared.is_yielding
+    }
+
+    /// Plays only one channel, or both as one.
+    #[doc(hidden)]
+    pub fn set_channel(&self, channel: Channel) {
+        self.shared.channel.store(channel as usize, Ordering::Relaxed);
+        self.wake();
     }
 
     /// Changes this listener's volume, 0.0 to 1.0.
@@ -181,36 +193,6 @@ impl Player {
     }
 }
 
-impl Shared {
-    fn status(&self) -> std::sync::MutexGuard<'_, PlayerStatus> {
-        // The status is replaced as a whole, so a panic elsewhere leaves it consistent.
-        self.status.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn changes(&self) -> std::sync::MutexGuard<'_, Vec<SharedTime>> {
-        self.changes.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn window(&self) -> std::sync::MutexGuard<'_, Window> {
-        self.window.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn trim_ns(&self, known: &Trims, device: &str) -> i64 {
-        let set = *self.trim_ns.lock().unwrap_or_else(PoisonError::into_inner);
-        #[cfg(feature = "planted")]
-        if jam_proto::planted::Bug::WrongPhase.is_planted() {
-            return set.unwrap_or(0) - 3_000_000;
-        }
-        set.or_else(|| known.ns(device)).unwrap_or(0)
-    }
-
-    fn gain(&self) -> f32 {
-        let volume = f32::from_bits(self.volume.load(Ordering::Relaxed));
-        // A cubic curve makes the slider's position roughly match the perceived loudness.
-        if self.muted.load(Ordering::Relaxed) { 0.0 } else { volume.powi(3) }
-    }
-}
-
 struct Playing {
     world: World,
     inputs: PlayerInputs,
@@ -241,6 +223,7 @@ impl Playing {
         let (output, writer) = Output::open(world.clone(), config, shared.gain(), waits)?;
         shared.status().trouble = output.trouble().map(str::to_owned);
         let renderer = if let Some((device, writer)) = output.device().zip(writer) {
+            shared.output_id().clone_from(&device.id);
             let trim_ns = shared.trim_ns(&output.config.trims, &device.id);
             Renderer::new(writer, device.rate, device.settle, library, trim_ns)
         } else {
@@ -280,7 +263,9 @@ impl Playing {
         self.turned_ns = now;
         self.output.poll(&mut self.renderer, &self.clocks, now);
         self.renderer.set_gain(self.shared.gain());
+        self.renderer.set_channel(self.shared.channel());
         if let Some(device) = self.output.device() {
+            self.shared.output_id().clone_from(&device.id);
             self.shared.has_opened.store(true, Ordering::Relaxed);
             self.renderer.set_trim(self.shared.trim_ns(&self.output.config.trims, &device.id));
         }

@@ -19,6 +19,7 @@ use jam_proto::sync::{Controller, DeviceClock, SharedMap};
 use jam_proto::time::{FLICKS_PER_SECOND, SharedTime};
 
 use super::ClockView;
+use super::channel::Channel;
 use super::due::{Due, Playhead};
 use super::gate::Window;
 use super::history::History;
@@ -164,6 +165,11 @@ impl Renderer {
     /// Sets the volume. This also affects audio that is already rendered.
     pub fn set_gain(&self, gain: f32) {
         self.ring.set_gain(gain);
+    }
+
+    /// Sets which channel is played. This also affects audio that is already rendered.
+    pub fn set_channel(&self, channel: Channel) {
+        self.ring.set_channel(channel);
     }
 
     /// Sets how much later the device sounds than it reports. A new value realigns the playhead at once.

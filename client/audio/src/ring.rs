@@ -12,10 +12,11 @@
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
 
 use rtrb::{Consumer, Producer, RingBuffer};
 
+use super::channel::Channel;
 use super::gate::{Gate, OpenFrames};
 
 /// The maximum number of frames in a block: 2.7 ms at 48 kHz.
@@ -84,6 +85,8 @@ struct Shared {
     moves: AtomicU64,
     /// The bits of an `f32`.
     gain: AtomicU32,
+    /// An index of [`Channel::ALL`].
+    channel: AtomicUsize,
     open: OpenFrames,
 }
 
@@ -138,6 +141,7 @@ pub fn ring(rate: u32, gain: f32) -> (RingWriter, RingReader) {
         xruns: AtomicU64::default(),
         moves: AtomicU64::default(),
         gain: AtomicU32::new(gain.to_bits()),
+        channel: AtomicUsize::default(),
         open: OpenFrames::all(),
     });
     let writer = RingWriter { stamps, shared: Arc::clone(&shared), bank: 0 };
@@ -255,6 +259,11 @@ impl RingWriter {
         self.shared.open.store(frames);
     }
 
+    /// Sets which channel the device gets.
+    pub fn set_channel(&self, channel: Channel) {
+        self.shared.channel.store(channel as usize, Ordering::Relaxed);
+    }
+
     /// Sets the volume to ramp to.
     pub fn set_gain(&self, gain: f32) {
         self.shared.gain.store(gain.to_bits(), Ordering::Relaxed);
@@ -312,6 +321,7 @@ impl RingReader {
         if missing < self.next - first {
             self.gate.apply(&self.shared.open.load(), first, out);
         }
+        Channel::ALL[self.shared.channel.load(Ordering::Relaxed)].apply(out);
         self.apply_gain(out);
     }
 

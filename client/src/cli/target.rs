@@ -1,12 +1,15 @@
 //! Which room a command is about.
 
+use std::path::PathBuf;
+
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1 as wire;
 
 use crate::cli::known_rooms::KnownRooms;
-use crate::cli::{Options, own_rooms};
+use crate::cli::{Options, own_rooms, players};
 use crate::error::Failure;
+use crate::held_file::HeldFile;
 use crate::net::connection::ClusterConnection;
 
 /// A room, and a connection to its cluster.
@@ -156,6 +159,13 @@ impl Target {
         }
     }
 
+    /// Notes that this process plays the room, until the result is dropped: see [`players`].
+    pub(crate) fn register_player(&self, options: &Options, is_host: bool) -> Option<HeldFile> {
+        let folder = players_folder(options, &self.cluster)?;
+        // The default room is a convenience: the player itself is not affected.
+        players::register(&folder, &self.room, is_host).ok()
+    }
+
     /// The room is closed, so its name is free. It stays the default: no later command shall reach another room by surprise.
     pub fn closed(&mut self) {
         self.used(Some(""));
@@ -170,8 +180,18 @@ async fn connect(options: &Options) -> Result<(ClusterConnection, Option<KnownRo
 
 /// Without a state folder only codes work.
 fn known(options: &Options, cluster: &ClusterConnection) -> Option<KnownRooms> {
-    let id: String = cluster.id().iter().map(|byte| format!("{byte:02x}")).collect();
-    options.state_dir().ok().map(|folder| KnownRooms::load(&folder, &id))
+    let mut known = KnownRooms::load(&options.state_dir().ok()?, &hex_id(cluster));
+    // If this can't be saved, it still holds for this command.
+    let _ = players::return_to_party(&players_folder(options, cluster)?, &mut known);
+    Some(known)
+}
+
+fn players_folder(options: &Options, cluster: &ClusterConnection) -> Option<PathBuf> {
+    Some(options.state_dir().ok()?.join("players").join(hex_id(cluster)))
+}
+
+fn hex_id(cluster: &ClusterConnection) -> String {
+    cluster.id().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 fn named(options: &Options, known: Option<&KnownRooms>, word: &str) -> Result<RoomCode, Failure> {

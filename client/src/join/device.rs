@@ -11,8 +11,9 @@ use tokio::time::timeout;
 
 use super::memory::{DeviceMemory, Remembered};
 use super::volume::Volume;
-use crate::audio::PlayerStatus;
+use crate::audio::{Channel, PlayerStatus};
 use crate::listener::Listener;
+use crate::listener::output_claim::OutputClaim;
 use crate::listener::plays::PlayReporter;
 use crate::listener::positions::PositionReporter;
 use crate::listener::speaker::{Speaker, Start};
@@ -34,6 +35,8 @@ pub(crate) struct Identity {
     pub waits_for_output: bool,
     /// It can be shared, and outlives its rooms.
     pub is_house: bool,
+    /// It never sounds on one output with another room.
+    pub claims_output: bool,
 }
 
 /// Why a speaker leaves its room and stays listed.
@@ -59,6 +62,8 @@ pub(super) struct Device {
     told: (bool, Vec<String>),
     /// When the last known takeover happened, or 0. `None` before the first list, whose takeover is no news.
     takeover_ms: Option<i64>,
+    /// Whether another room had the output at the last step.
+    was_displaced: bool,
     lines: Vec<String>,
     is_json: bool,
 }
@@ -72,6 +77,7 @@ impl Identity {
             is_host: false,
             waits_for_output: true,
             is_house: false,
+            claims_output: false,
         }
     }
 
@@ -81,6 +87,7 @@ impl Identity {
             is_host: true,
             waits_for_output,
             is_house: true,
+            claims_output: true,
             ..Self::new(None, Start::Sounding)
         }
     }
@@ -102,6 +109,7 @@ impl Device {
             volume: Volume::new(memory.get().volume),
             memory,
             takeover_ms: None,
+            was_displaced: false,
             lines: Vec::new(),
             is_json,
         }
@@ -124,11 +132,42 @@ impl Device {
         self.memory.get().volume
     }
 
+    pub fn channel(&self) -> Channel {
+        self.memory.get().channel
+    }
+
+    /// The channel may be that of a run long ago.
+    pub fn mention_channel(&mut self) {
+        let what = match self.channel() {
+            Channel::Stereo => return,
+            Channel::Left => "the left channel",
+            Channel::Right => "the right channel",
+            Channel::Mono => "in mono",
+        };
+        self.notify("channel", &format!("this device plays {what}; `--channel stereo` ends that"));
+    }
+
+    fn notify(&mut self, kind: &str, message: &str) {
+        let event = json!({"event": "notice", "kind": kind, "message": message});
+        self.lines.push(if self.is_json { event.to_string() } else { message.to_owned() });
+    }
+
+    fn follow_claim(&mut self, listener: &Listener) {
+        let is_displaced = listener.claim.as_ref().is_some_and(OutputClaim::is_displaced);
+        match (std::mem::replace(&mut self.was_displaced, is_displaced), is_displaced) {
+            (false, true) => {
+                self.notify("output_taken", "silent here while another room has this output");
+            }
+            (true, false) => self.notify("output_free", "no other room has this output any more"),
+            _ => {}
+        }
+    }
+
     fn remember(&self) {
         let own = (self.volume.percent, self.volume.is_muted);
         let (volume, is_muted) = self.speaker.as_ref().map_or(own, |it| it.level(it.id()));
         let is_silent = self.speaker.as_ref().is_some_and(|it| !it.sounds());
-        self.memory.note(Remembered { volume, is_muted, is_silent });
+        self.memory.note(Remembered { volume, is_muted, is_silent, channel: self.channel() });
     }
 
     /// Returns when [`Self::step`] is due. Cancel safe.
@@ -141,6 +180,7 @@ impl Device {
 
     pub fn step(&mut self, listener: &Listener) {
         self.follow(listener);
+        self.follow_claim(listener);
         self.remember();
     }
 
@@ -152,7 +192,7 @@ impl Device {
             let event = json!({"event": "notice", "message": notice});
             self.lines.push(if self.is_json { event.to_string() } else { text::clean(&notice) });
         }
-        let Some(speaker) = &mut self.speaker else { return };
+        let Some(speaker) = &mut self.speaker else { return listener.update_claim(&look, 0) };
         if let Err(failure) = speaker.step(listener, &look) {
             let line = if self.is_json {
                 error_json(&failure).to_string()

@@ -1,4 +1,4 @@
-//! What a device remembers from one run to the next: its volume, and whether it was silent.
+//! What a device remembers from one run to the next: its volume, its channel, and whether it was silent.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::cli::Options;
+use crate::audio::Channel;
 use crate::cli::volume::VolumeSource;
+use crate::cli::{Options, channel};
 use crate::error::Failure;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,6 +19,8 @@ pub(super) struct Remembered {
     pub is_muted: bool,
     /// The sound was on other devices, or on none.
     pub is_silent: bool,
+    #[serde(default)]
+    pub channel: Channel,
 }
 
 /// Saves each change in the background, because a slow disk must not hold up the player.
@@ -29,19 +32,21 @@ pub(super) struct DeviceMemory {
 impl DeviceMemory {
     /// For the device of this `name` among the user's players. `volume` is that of the command line.
     pub fn open(options: &Options, name: &str, volume: u8) -> Result<Self, Failure> {
-        let given = Remembered { volume, is_muted: false, is_silent: false };
+        let channel = channel::chosen().unwrap_or_default();
+        let given = Remembered { volume, is_muted: false, is_silent: false, channel };
         let source = VolumeSource::take();
         if source == VolumeSource::Caller {
             return Ok(Self { latest: watch::Sender::new(given), writer: None });
         }
         let file = format!("{:.16}.json", blake3::hash(name.as_bytes()).to_hex().as_str());
         let path = options.state_dir()?.join("devices").join(file);
-        let saved = read(&path).unwrap_or(Remembered { volume: 100, ..given });
+        let saved =
+            read(&path).unwrap_or(Remembered { volume: 100, channel: Channel::Stereo, ..given });
         let (latest, changes) = watch::channel(saved);
         let memory = Self { latest, writer: Some(tokio::spawn(write_changes(path, changes))) };
-        if source == VolumeSource::Flag {
-            memory.note(Remembered { is_silent: saved.is_silent, ..given });
-        }
+        let level = if source == VolumeSource::Flag { given } else { saved };
+        let channel = channel::chosen().unwrap_or(saved.channel);
+        memory.note(Remembered { is_silent: saved.is_silent, channel, ..level });
         Ok(memory)
     }
 

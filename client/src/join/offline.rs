@@ -25,6 +25,7 @@ use crate::audio::{
 };
 use crate::error::Failure;
 use crate::listener::ListenerSnapshot;
+use crate::listener::output_claim::{Demand, OutputClaim};
 use crate::offline::source::Downloaded;
 use crate::offline::store::Store;
 use crate::print::text;
@@ -38,6 +39,7 @@ pub(super) struct OfflinePlayer {
     pub user: Author,
     pub player: Player,
     pub downloaded: Arc<Downloaded>,
+    pub claim: Option<OutputClaim>,
     world: World,
     room: Arc<Room>,
     inputs: PlayerInputs,
@@ -75,6 +77,7 @@ impl OfflinePlayer {
             user,
             player,
             downloaded,
+            claim: None,
             world,
             room,
             inputs,
@@ -129,6 +132,10 @@ impl OfflinePlayer {
         if self.inputs.clock.load_full().is_some_and(|view| !view.holds(self.world.clock.as_ref()))
         {
             self.inputs.clock.store(Some(Arc::new(clock_view(&self.world))));
+        }
+        if let Some(claim) = &self.claim {
+            let is_room_playing = self.room.is_playing();
+            claim.update(&self.player, Demand { has_sound: true, is_room_playing, takes: 0 });
         }
         let status = self.player.status();
         // An output that has just come gets one step to learn its timing.

@@ -188,6 +188,7 @@ impl Speaker {
         }
         self.handoff.advance(snapshot.now);
         listener.player.set_window(self.handoff.window);
+        listener.update_claim(snapshot, self.handoff.row().map_or(0, |row| row.take));
         let level = self.level(self.id());
         if std::mem::replace(&mut self.level, level) != level {
             let (volume, is_muted) = level;

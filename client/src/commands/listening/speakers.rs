@@ -209,7 +209,11 @@ async fn play(
     commands: Commands,
 ) -> Result<(), Failure> {
     let name = player.device.or_else(|| speaker_name(options, "jam listen"));
-    let identity = Identity { is_house: player.join.headless, ..Identity::new(name, start) };
+    let identity = Identity {
+        is_house: player.join.headless,
+        claims_output: true,
+        ..Identity::new(name, start)
+    };
     join_as(options, Some(target), &player.join, identity, commands, options.output()).await
 }
 

@@ -41,6 +41,21 @@ async fn the_host_keeps_its_volume_and_stays_silent_after_the_sound_has_moved() 
 }
 
 #[tokio::test]
+async fn the_party_gives_its_output_to_jam_listen_until_that_is_killed() {
+    let ann = Home::new("ann");
+    let _host = ann.start(&mut ann.host(&["Music", "--output=virtual"])).await;
+    let party = super::playing(&ann).await["room"].clone();
+    let mut alone = ann.command();
+    alone.args(["listen", "--headless", "--output=virtual"]).stdout(std::process::Stdio::null());
+    let alone = crate::jam::Running(alone.spawn().expect("it starts"));
+    ann.notice("output_taken").await;
+    assert_ne!(ann.jam(&["status"])["room"], party);
+    drop(alone);
+    assert_eq!(ann.jam(&["status"])["room"], party);
+    ann.notice("output_free").await;
+}
+
+#[tokio::test]
 async fn a_command_acts_on_the_song_that_the_one_before_has_made_current() {
     let ann = Home::new("ann");
     let _host = ann.silent(&["Music"]).await;

@@ -1,0 +1,228 @@
+//! Keeps two of a user's players from sounding different rooms on one output.
+//!
+//! A player that has the sound holds a numbered claim, which is a [`HeldFile`]. It is silent while another room has a claim with
+//! a higher number. It claims anew when it is sent the sound, and when its room is started. The files are read in a thread of
+//! their own, because a slow disk must not hold up the player.
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use jam_proto::ids::RoomCode;
+
+use crate::audio::{OutputSpec, Player, VirtualSpec};
+use crate::held_file::{self, HeldFile};
+
+const FOLDER: &str = "outputs";
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// By then the other player has seen a new claim, and has faded out.
+const SETTLE: Duration = Duration::from_millis(400);
+
+/// What a player wants of its output.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Demand {
+    pub has_sound: bool,
+    pub is_room_playing: bool,
+    /// How often it has taken the sound.
+    pub takes: u32,
+}
+
+/// An output's name, which is empty while that is unknown, and the demand for it.
+type Update = (String, Demand);
+
+/// Ends when it is dropped.
+pub(crate) struct OutputClaim {
+    /// `None`: a sound card, which the player names.
+    virtual_name: Option<String>,
+    updates: Sender<Update>,
+    last: Mutex<Option<Update>>,
+    is_displaced: Arc<AtomicBool>,
+}
+
+/// The state of the thread.
+struct Claimant {
+    folder: PathBuf,
+    /// A digest, since the owner of a borrowed speaker must not learn its room.
+    room: String,
+    output: String,
+    demand: Demand,
+    /// With the time at which it was made.
+    claim: Option<(HeldFile, Instant)>,
+    is_yielding: Arc<AtomicBool>,
+    is_displaced: Arc<AtomicBool>,
+}
+
+impl OutputClaim {
+    /// For a player that has not sounded yet. It is silent until the first [`Self::update`]. `None`: it has no output, or no
+    /// thread can be started, and it plays whatever the others do.
+    pub fn start(
+        state_dir: &Path,
+        spec: &OutputSpec,
+        room: &RoomCode,
+        player: &Player,
+    ) -> Option<Self> {
+        let virtual_name = match spec {
+            OutputSpec::None => return None,
+            OutputSpec::Device(_) => None,
+            OutputSpec::Virtual(VirtualSpec { wav, .. }) => {
+                let file = wav.as_ref().and_then(|file| std::path::absolute(file).ok());
+                Some(format!("virtual:{}", file.unwrap_or_default().display()))
+            }
+        };
+        let claimant = Claimant::new(state_dir, room, player.yielding().clone());
+        let is_displaced = claimant.is_displaced.clone();
+        let (updates, received) = mpsc::channel();
+        let thread = std::thread::Builder::new().name("jam-output".into());
+        thread.spawn(move || claimant.run(&received)).ok()?;
+        player.yielding().store(true, Ordering::Relaxed);
+        Some(Self { virtual_name, updates, last: Mutex::new(None), is_displaced })
+    }
+
+    pub fn update(&self, player: &Player, demand: Demand) {
+        let update = (self.virtual_name.clone().unwrap_or_else(|| player.output_id()), demand);
+        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        if last.replace(update.clone()).as_ref() != Some(&update) {
+            // The thread runs for as long as this sender lives.
+            let _ = self.updates.send(update);
+        }
+    }
+
+    /// Whether it would sound, if another room did not have the output.
+    pub fn is_displaced(&self) -> bool {
+        self.is_displaced.load(Ordering::Relaxed)
+    }
+}
+
+impl Claimant {
+    fn new(state_dir: &Path, room: &RoomCode, is_yielding: Arc<AtomicBool>) -> Self {
+        Self {
+            folder: state_dir.join(FOLDER),
+            room: digest(room.as_str()),
+            output: String::new(),
+            demand: Demand::default(),
+            claim: None,
+            is_yielding,
+            is_displaced: Arc::default(),
+        }
+    }
+
+    fn run(mut self, updates: &Receiver<Update>) {
+        let Ok(first) = updates.recv() else { return };
+        self.follow(first);
+        loop {
+            self.check(Instant::now());
+            match updates.recv_timeout(POLL_INTERVAL) {
+                Ok(update) => self.follow(update),
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => return,
+            }
+        }
+    }
+
+    fn follow(&mut self, (output, demand): Update) {
+        let output = if output.is_empty() { output } else { digest(&output) };
+        let has_moved = output != self.output;
+        let before = std::mem::replace(&mut self.demand, demand);
+        self.output = output;
+        let has_begun = demand.is_room_playing && !before.is_room_playing;
+        if !demand.has_sound || self.output.is_empty() {
+            self.claim = None;
+        } else if has_moved || has_begun || !before.has_sound || demand.takes > before.takes {
+            self.renew();
+        }
+    }
+
+    /// Names sort by their numbers.
+    fn renew(&mut self) {
+        let held = held_file::list(&self.folder).held;
+        let numbers = held.iter().filter_map(|name| name.split('.').next()?.parse::<u64>().ok());
+        let number = numbers.max().unwrap_or(0).saturating_add(1);
+        let unique = rand::random::<u64>();
+        let name = format!("{number:020}.{unique:016x}.{}.{}", self.output, self.room);
+        match HeldFile::create(&self.folder, name) {
+            Ok(file) => self.claim = Some((file, Instant::now())),
+            Err(error) => tracing::warn!(%error, "other players may sound on this output too"),
+        }
+    }
+
+    fn check(&self, now: Instant) {
+        let held = held_file::list(&self.folder).held;
+        let is_rival = |name: &&String| {
+            let mut parts = name.split('.').skip(2);
+            parts.next() == Some(self.output.as_str()) && parts.next() != Some(self.room.as_str())
+        };
+        let (is_displaced, is_yielding) = match (held.iter().filter(is_rival).max(), &self.claim) {
+            (None, _) => (false, false),
+            // A player that could not write its claim plays all the same.
+            (Some(_), None) => (false, !self.demand.has_sound),
+            (Some(rival), Some((own, _))) if *rival > own.name => (true, true),
+            (Some(_), Some((_, since))) => {
+                (false, now < *since + SETTLE && self.is_yielding.load(Ordering::Relaxed))
+            }
+        };
+        self.is_displaced.store(is_displaced, Ordering::Relaxed);
+        self.is_yielding.store(is_yielding, Ordering::Relaxed);
+    }
+}
+
+fn digest(text: &str) -> String {
+    format!("{:.16}", blake3::hash(text.as_bytes()).to_hex().as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PLAYING: Demand = Demand { has_sound: true, is_room_playing: true, takes: 0 };
+
+    fn start(state_dir: &Path, room: u64, output: &str) -> Claimant {
+        let is_yielding = Arc::new(AtomicBool::new(true));
+        let mut player = Claimant::new(state_dir, &RoomCode::from_random(room), is_yielding);
+        player.follow((output.into(), PLAYING));
+        player
+    }
+
+    fn sounds(player: &Claimant) -> bool {
+        player.check(Instant::now() + SETTLE);
+        !player.is_yielding.load(Ordering::Relaxed)
+    }
+
+    #[test]
+    fn the_later_room_has_the_output_until_its_player_ends() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let party = start(folder.path(), 1, "speakers");
+        assert!(sounds(&party));
+        let before = Instant::now();
+        let alone = start(folder.path(), 2, "speakers");
+        alone.check(before);
+        assert!(alone.is_yielding.load(Ordering::Relaxed), "the party fades out first");
+        assert_eq!([&party, &alone].map(sounds), [false, true]);
+        drop(alone);
+        assert!(sounds(&party));
+    }
+
+    #[test]
+    fn other_outputs_and_the_same_room_keep_sounding() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let players = [(1, "speakers"), (2, "headphones"), (1, "speakers")];
+        let players = players.map(|(room, output)| start(folder.path(), room, output));
+        assert!(players.iter().all(sounds));
+    }
+
+    #[test]
+    fn a_pause_keeps_the_output_and_a_start_or_a_hand_off_takes_it() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let mut party = start(folder.path(), 1, "speakers");
+        let mut alone = start(folder.path(), 2, "speakers");
+        alone.follow(("speakers".into(), Demand { is_room_playing: false, ..PLAYING }));
+        assert_eq!([&party, &alone].map(sounds), [false, true]);
+        party.follow(("speakers".into(), Demand { takes: 1, ..PLAYING }));
+        assert_eq!([&party, &alone].map(sounds), [true, false]);
+        alone.follow(("speakers".into(), PLAYING));
+        assert_eq!([&party, &alone].map(sounds), [false, true]);
+        alone.follow(("speakers".into(), Demand { has_sound: false, ..PLAYING }));
+        assert!(sounds(&party));
+    }
+}
