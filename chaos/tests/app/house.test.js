@@ -11,7 +11,7 @@ import { freePort, PASSWORD, Server, until } from './server.js';
 import { shoot } from './shots.js';
 import { Tab } from './tab.js';
 
-const HZ = { party: 300, ben: 1_200, silence: 0 };
+const HZ = { party: 300, ben: 1_200, left: 600, right: 2_000, silence: 0 };
 /** A quarter of a second of 16-bit stereo at 48 kHz. */
 const TAIL_BYTES = 48_000;
 const HEADER_BYTES = 44;
@@ -60,6 +60,27 @@ const plays = (name, what) =>
 async function useButton(tab, name) {
   const { house } = await tab.rpc('Speakers/List');
   return `#use-${house.find((speaker) => speaker.name === name).id}`;
+}
+
+/** Runs in the page. It keeps the lock screen's buttons, and listens to the right side of the output. */
+function recordPage() {
+  window.lockScreen = {};
+  navigator.mediaSession.setActionHandler = (action, handler) => Object.assign(lockScreen, { [action]: handler });
+  const { connect } = AudioNode.prototype;
+  AudioNode.prototype.connect = function (next, ...more) {
+    if (next instanceof AudioDestinationNode) {
+      const { context } = this;
+      const stereo = new GainNode(context, { channelCount: 2, channelCountMode: 'explicit' });
+      const analyser = new AnalyserNode(context, { smoothingTimeConstant: 0 });
+      connect.call(this, stereo).connect(new ChannelSplitterNode(context)).connect(analyser, 1);
+      window.rightPitch = () => {
+        const bins = new Float32Array(analyser.frequencyBinCount);
+        analyser.getFloatFrequencyData(bins);
+        return (bins.indexOf(Math.max(...bins)) * context.sampleRate) / analyser.fftSize;
+      };
+    }
+    return connect.call(this, next, ...more);
+  };
 }
 
 const roomOf = (tab) => tab.run(async () => (await import('/web/app/state/visit.js')).visit.code);
@@ -177,5 +198,66 @@ test('the next party starts on both speakers, and is that of jam host', async ()
   });
   // The library is shuffled, so either song may come first.
   for (const name of ['host', 'kitchen']) await until(`music on ${name}`, () => pitchOf(name) > HZ.party / 2);
+});
+
+test('a terminal and a page make a stereo pair, and each remembers its side', async () => {
+  const room = await roomOf(ann);
+  const sides = `aevalsrc=0.1*sin(2*PI*${HZ.left}*t)|0.1*sin(2*PI*${HZ.right}*t):d=150:s=8000`;
+  execFileSync('ffmpeg', [
+    '-v',
+    'error',
+    '-f',
+    'lavfi',
+    '-i',
+    sides,
+    '-metadata',
+    'title=Pair',
+    `${server.music}/Pair.flac`,
+  ]);
+  jam('library', 'scan', '--wait');
+  jam('--room', room, 'play', 'Pair');
+  await plays('host', 'left');
+  // `pitchOf` hears the left side of a recording.
+  for (const [name, ...flags] of [['shelf', '--channel=right'], ['shelf-again']]) {
+    startSpeaker(name, 'here', room, '--also', '--device=shelf', ...flags);
+    await plays(name, 'right');
+    const { child, exited } = speakers.shift();
+    child.kill();
+    await exited;
+  }
+
+  await ann.page.evaluateOnNewDocument(recordPage);
+  await ann.tap('#open-devices');
+  await ann.page.select('#channel', 'left');
+  await shoot(ann, 'channel');
+  await ann.page.reload();
+  await ann.tap('#open-devices');
+  await ann.tap('#speakers button', 'Also here');
+  await ann.waitFor('the left channel on the right side', (hz) => Math.abs(rightPitch() - hz) < 50, HZ.left);
+  await ann.page.select('#channel', 'stereo');
+  await ann.waitFor('stereo', (hz) => Math.abs(rightPitch() - hz) < 50, HZ.right);
+  await ann.tap('#stop-here');
+  await ann.tap('#close-dialog');
+});
+
+test("a remote's lock screen stops the house, and so does its sleep timer after the page is closed", async () => {
+  const room = await roomOf(ann);
+  const houseOn = (what) => Promise.all(['host', 'kitchen'].map((name) => plays(name, what)));
+  await ann.says('#step', 'Sound on');
+  await ann.run(() => lockScreen.pause());
+  await houseOn('silence');
+  await ann.point('#toggle', 'Play');
+  await ann.run(() => lockScreen.play());
+  await houseOn('left');
+
+  await ann.tap('#sleep');
+  await ann.says('dialog', 'You can close this page');
+  await shoot(ann, 'remote-sleep');
+  await ann.tap('dialog button', 'End of this song');
+  await ann.says('#toast', 'Pauses at the end of this song');
+  await ann.page.goto('about:blank');
+  jam('seek', room, '2:26');
+  await until('the pause', () => !JSON.parse(jam('status', room)).playing);
+  await houseOn('silence');
   assert.deepEqual([...ann.problems, ...ben.problems, ...sam.problems], []);
 });

@@ -1,5 +1,6 @@
 // The browser's audio output: plays buffers at whole frames, and knows when its frames sound.
 
+import { pick } from './channel.js';
 import { StampLine } from './stamps.js';
 import { Watchdog } from './watchdog.js';
 
@@ -39,6 +40,8 @@ export const isAppleWebKit = () => isWebKit() && !/Linux|X11/.test(navigator.use
 export class Output {
   /** Whether the page itself has stopped it. */
   isSuspended = false;
+  /** As `pick` takes it. It holds for what is scheduled from now on. */
+  channel = 'stereo';
   #volume;
   #renderSecs = RENDER_SECS.min;
   /** WebKit stamps a frame when it is rendered, other browsers when it leaves the device. */
@@ -134,11 +137,12 @@ export class Output {
 
   /**
    * @param {number} frame
-   * @param {Float32Array[]} channels
+   * @param {Float32Array[]} stereo
    * @returns {import('./scheduler.js').Playing | null} Null if it is too late: the browser would play it out of phase.
    */
-  play(frame, channels) {
+  play(frame, stereo) {
     const { context, rate } = this;
+    const channels = pick(stereo, this.channel);
     const buffer = context.createBuffer(channels.length, channels[0].length, rate);
     channels.forEach((samples, channel) => buffer.getChannelData(channel).set(samples));
     const [source, ramp] = [new AudioBufferSourceNode(context, { buffer }), context.createGain()];

@@ -51,6 +51,16 @@ export function keepAwake() {
   if (usesElement) element.play().catch(() => {});
 }
 
+/** Gives the lock screen to a page that has no output. */
+export function holdLockScreen() {
+  if (!usesElement) return;
+  if (audioSession) audioSession.type = 'playback';
+  if (element.srcObject) element.srcObject = null;
+  element.src ||= URL.createObjectURL(nearSilence());
+  element.loop = true;
+  keepAwake();
+}
+
 /** The page sounds no more. */
 export function release() {
   isWanted = false;

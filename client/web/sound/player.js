@@ -58,6 +58,7 @@ export class Player {
   #timer = 0;
   #plannedMs = -Infinity;
   #gain = 1;
+  #channel = 'stereo';
   #trimNs = 0;
   #trims = 0;
   /** The stamp of a change whose sound is not ready yet. @type {number | null} */
@@ -158,6 +159,12 @@ export class Player {
     this.#sound?.output.setVolume(gain);
   }
 
+  /** @param {string} channel */
+  setChannel(channel) {
+    this.#channel = channel;
+    if (this.#sound) this.#sound.output.channel = channel;
+  }
+
   /** @param {number} ms How much later than it says this device sounds. */
   setTrim(ms) {
     this.#trimNs = ms * 1e6;
@@ -221,6 +228,7 @@ export class Player {
     this.#sound?.output.close();
     const output = new Output(route, () => this.turn(), this.#clock.resolutionNs, isReplacement);
     output.setVolume(this.#gain);
+    output.channel = this.#channel;
     this.#sound = { output, scheduler: new Scheduler(output) };
     this.#stepsBefore = null;
   }

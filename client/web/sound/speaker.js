@@ -8,7 +8,7 @@ import { randomHex } from '../net/random.js';
 /** @import {Failure} from '../api.js' */
 /** @import {Exact, Request} from '../calls.js' */
 /** @typedef {import('../wire.js').Speaker} SpeakerRow */
-/** @typedef {'Adjust' | 'Attach' | 'Detach' | 'Send' | 'Take' | 'Watch'} Method */
+/** @typedef {'Adjust' | 'Attach' | 'Detach' | 'Send' | 'SetSleep' | 'Take' | 'Watch'} Method */
 /** @typedef {{[Name in Method]: [method: Name, request: Request<`Speakers/${Name}`>, settle?: () => unknown]}[Method]} Step */
 
 /**
@@ -35,6 +35,8 @@ export class Speaker {
   house = [];
   /** Where the account listens; empty: nowhere. */
   room = '';
+  /** The account's sleep timer, which the cluster ends. @type {import('../wire.js').SleepTimer | null} */
+  sleep = null;
   #nodes;
   #player;
   #events;
@@ -100,6 +102,11 @@ export class Speaker {
   /** Reads the list now. Outside a room, nothing else does. */
   refresh() {
     return this.#call('Watch', { speaker: this.id, revision: 0 });
+  }
+
+  /** @param {string} room Empty: turns it off. @param {number} afterSecs 0: after the song. @param {boolean} mutes */
+  setSleep(room, afterSecs = 0, mutes = false) {
+    return this.#call('SetSleep', { room, after_secs: afterSecs, mutes, request: randomHex(16) });
   }
 
   /** @param {string} id */
@@ -217,11 +224,12 @@ export class Speaker {
   async #call(method, request) {
     /** @type {[`/web/api/Speakers/${Method}`, object]} */
     const [path, message] = [`/web/api/Speakers/${method}`, request];
-    const { revision, speakers, room, house = [], takeover } = await this.#nodes.post(path, message);
+    const { revision, speakers, room, house = [], takeover, sleep: timer } = await this.#nodes.post(path, message);
     if (revision < this.#revision) return;
     const [isNews, askedBefore] = [revision > this.#revision || room !== this.room, this.#own?.asked_room];
     [this.#revision, this.list, this.room] = [revision, speakers, room];
     this.house = house;
+    this.sleep = timer ?? null;
     if (takeover) this.#events.onTakeover(takeover);
     const own = this.#own;
     if (own) this.#follow(own);

@@ -1,20 +1,31 @@
 // The current song in the tab's title and on the lock screen, and the buttons there and on a headset.
 
+import { holdLockScreen } from '../sound/phone.js';
 import { attempt } from '../ui/overlays.js';
 import { changed, changes, events, player } from './app.js';
 import { control } from './commands.js';
 import { coverUrl } from './covers.js';
 import { currentEpisode } from './current.js';
 import { deck, decks } from './deck.js';
+import { areControlledMuted, controlled, muteControlled, remoteAction } from './remote.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
 export const JUMP_SECS = { back: 15, forward: 30 };
 
-/** Alone it pauses the music, and in a jam it mutes this device. Android also sends it when headphones are unplugged. */
+/** Unlike `control`, this waits for the socket, which a sleeping phone has lost. @param {'play' | 'pause'} kind */
+const send = (kind) => attempt(() => visit.room?.send({ kind, entry: visit.current?.entry ?? 0 }));
+
+/**
+ * Alone it pauses the music, in a jam it mutes this device, and on a remote it does `remoteAction`. Android also sends it when
+ * headphones are unplugged.
+ */
 export async function pauseForMe() {
   if (decks.local) return void (decks.local.isPlaying && decks.local.toggle());
-  if (visit.isJam || (visit.isPlaying && !(await control('pause')))) {
+  const action = remoteAction();
+  if (action === 'pause') send('pause');
+  else if (action === 'mute') muteControlled(true);
+  else if (visit.isJam || (visit.isPlaying && !(await control('pause')))) {
     sound.mute(true);
     // The page then offers to turn the sound back on.
     sound.isInterrupted = true;
@@ -24,28 +35,44 @@ export async function pauseForMe() {
 }
 
 function resume() {
-  const isMutedJam = visit.isJam && sound.isMuted;
-  sound.mute(false);
+  const isRemote = !!remoteAction();
+  const isMutedJam = !isRemote && visit.isJam && sound.isMuted;
+  if (!isRemote) sound.mute(false);
+  else if (areControlledMuted()) muteControlled(false);
   if (deck().isPlaying) return;
   if (decks.local) decks.local.toggle();
-  // Unlike `control`, this waits for the socket, which a sleeping phone has lost.
-  else if (visit.may('pause') && !isMutedJam)
-    attempt(() => visit.room?.send({ kind: 'play', entry: visit.current?.entry ?? 0 }));
+  else if (visit.may('pause') && !isMutedJam) send('play');
+}
+
+/** A page without an output gets the lock screen only for its user's speakers, since that stops the phone's other audio. */
+function controlsHouse() {
+  const hasShared = sound.speaker?.house.some((it) => it.room === visit.code);
+  return player.state === 'remote' && !!remoteAction() && (controlled().length > 0 || !!hasShared);
 }
 
 export function startLockScreen() {
   const [isNewSong, isNewText, isNewState, isNewPosition, areNewActions] = Array.from({ length: 5 }, changes);
   let cover = '';
+  let holdsLockScreen = false;
+  // The element may start only inside a tap.
+  addEventListener('click', () => holdsLockScreen && player.state === 'remote' && holdLockScreen());
   events.addEventListener('tick', () => {
     const { live, isPlaying, isShared, positionMs, rate } = deck();
     const song = live ?? deck().song;
-    const [isHere, sounds] = [player.state !== 'remote', isPlaying && !!song && !sound.isMuted];
+    const isHere = player.state !== 'remote';
+    const isMuted = remoteAction() ? areControlledMuted() : sound.isMuted;
+    const sounds = isPlaying && !!song && !isMuted;
     const title = [song?.title, (!decks.local && visit.state?.name) || 'Jam'].filter(Boolean).join(' · ');
     if (document.title !== title) document.title = title;
     if (isNewState([isHere, sounds, isPlaying]) && isHere) {
       if (sounds) player.wake();
       // In a jam the page stays awake, since somebody else may resume.
       else if (!isPlaying && !isShared) player.release();
+    }
+    if (holdsLockScreen !== (sounds && controlsHouse())) {
+      holdsLockScreen = !holdsLockScreen;
+      if (holdsLockScreen) holdLockScreen();
+      else if (!isHere) player.release();
     }
     const session = navigator.mediaSession;
     if (!session) return;

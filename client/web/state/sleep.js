@@ -1,9 +1,11 @@
-// The sleep timer. It does what a headset's pause does, so it never stops other people's music.
+// The sleep timer. It does what a headset's pause does. The cluster keeps that of a remote, whose page a locked phone stops.
 
 import { local } from '../local/deck.js';
 import { changed, events } from './app.js';
 import { decks } from './deck.js';
 import { pauseForMe } from './lock-screen.js';
+import { remoteAction } from './remote.js';
+import { sound } from './sound.js';
 import { visit } from './visit.js';
 
 /** A room's pause takes a moment, and has to arrive before the next song. */
@@ -14,7 +16,24 @@ export const sleep = { until: null };
 let timer = 0;
 
 /** @param {number | 'song' | null} minutes Null turns it off. */
-export function setSleep(minutes) {
+export async function setSleep(minutes) {
+  const { speaker } = sound;
+  const action = remoteAction();
+  if (minutes && action && speaker) {
+    try {
+      await speaker.setSleep(visit.code, minutes === 'song' ? 0 : 60 * minutes, action === 'mute');
+      return setOwn(null);
+    } catch (failure) {
+      // Until the cluster's upgrade is complete, the page keeps the timer.
+      if (/** @type {import('../api.js').Failure} */ (failure).code !== 'level_needed') throw failure;
+    }
+  }
+  setOwn(minutes);
+  if (speaker?.sleep) await speaker.setSleep('');
+}
+
+/** @param {number | 'song' | null} minutes */
+function setOwn(minutes) {
   sleep.until = typeof minutes === 'number' ? Date.now() + minutes * 60_000 : minutes;
   schedule();
   changed();
@@ -22,19 +41,19 @@ export function setSleep(minutes) {
 
 function leftMs() {
   if (typeof sleep.until === 'number') return sleep.until - Date.now();
-  if (!sleep.until || decks.local || !visit.current || !visit.isPlaying) return null;
+  if (!sleep.until || decks.local || visit.live || !visit.current || !visit.isPlaying) return null;
   return visit.current.length_ms - visit.positionMs - BEFORE_END_MS;
 }
 
 function schedule() {
   const ms = leftMs();
   clearTimeout(timer);
-  if (ms !== null) timer = setTimeout(() => [setSleep(null), pauseForMe()], ms);
+  if (ms !== null) timer = setTimeout(() => [setOwn(null), pauseForMe()], ms);
 }
 events.addEventListener('tick', schedule);
 
 local.pausesAtEnd = () => {
   const isDue = sleep.until === 'song';
-  if (isDue) setSleep(null);
+  if (isDue) setOwn(null);
   return isDue;
 };

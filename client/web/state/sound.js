@@ -1,4 +1,4 @@
-// This device's own sound: volume, mute, speaker delay, and its part among an account's speakers.
+// This device's own sound: volume, mute, channel, speaker delay, and its part among an account's speakers.
 
 import { keep, recall } from '../kept.js';
 import { isAppleWebKit } from '../sound/output.js';
@@ -14,6 +14,7 @@ const WEBKIT_TRIM_MS = 100;
 class Sound {
   trimMs = Number(recall('trim') ?? (isAppleWebKit() ? WEBKIT_TRIM_MS : 0)) || 0;
   volume = Number(recall('volume') ?? 100);
+  channel = recall('channel') ?? 'stereo';
   isMuted = false;
   /** An interruption has muted this device, so its end unmutes it. */
   isInterrupted = false;
@@ -21,7 +22,9 @@ class Sound {
   speaker = null;
 
   constructor() {
-    onInterruption((isInterrupted) => this.#interrupt(isInterrupted));
+    // A remote plays its element only for the lock screen.
+    onInterruption((isInterrupted) => player.state !== 'remote' && this.#interrupt(isInterrupted));
+    player.setChannel(this.channel);
     player.setTrim(this.trimMs);
     this.setLevel(this.volume, recall('muted') === 'yes');
   }
@@ -73,6 +76,13 @@ class Sound {
     // The ear hears a cube as an even slope.
     player.setVolume(isMuted ? 0 : (volume / 100) ** 3);
     changed();
+  }
+
+  /** @param {string} channel */
+  setChannel(channel) {
+    this.channel = channel;
+    keep('channel', channel);
+    player.setChannel(channel);
   }
 
   /** @param {number} ms */

@@ -8,7 +8,7 @@ import { visit } from '../../state/visit.js';
 import { speakerName, sound as texts } from '../../texts.js';
 import { button, h, lines, live } from '../../ui/dom.js';
 import { capital } from '../../ui/format.js';
-import { toggle } from '../../ui/forms.js';
+import { select, setting, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { attempt, dialog } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
@@ -18,6 +18,7 @@ import { houseDevice, houseSpeakers } from './house.js';
 const TRIM_ABOUT =
   'A phone or a Bluetooth speaker can play up to a third of a second later than the browser reports. ' +
   'Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.';
+const CHANNELS = { stereo: 'Stereo', left: 'Left channel', right: 'Right channel', mono: 'Mono' };
 
 const soundsHere = () => sound.speaker?.sounds ?? player.state !== 'remote';
 const others = () => sound.speaker?.list.filter(({ id, house }) => id !== sound.speaker?.id && !house) ?? [];
@@ -46,6 +47,7 @@ export function openDevices() {
         h('ul', { id: 'speakers' }),
       ),
       networkSpeakers(signal),
+      channelSetting(),
       h(
         'details',
         '',
@@ -82,6 +84,12 @@ function networkSpeakers(signal) {
   const section = h('section', { id: 'bridges', hidden: true });
   attempt(async () => (await lazy.bridge()).showBridges(section, signal));
   return section;
+}
+
+function channelSetting() {
+  const choice = select(CHANNELS, sound.channel, { id: 'channel' });
+  choice.onchange = () => sound.setChannel(choice.value);
+  return setting('This device plays', choice);
 }
 
 function accuracy() {
