@@ -2,6 +2,7 @@
 
 mod house;
 mod personal;
+mod sleep;
 
 use super::answers::Sender;
 use super::{Answer, Applied, Shard, Times};
@@ -67,6 +68,7 @@ impl Shard {
             room: latest.map(|speaker| speaker.room.clone()).unwrap_or_default(),
             house: self.house_speakers(person),
             takeover: self.last_takeover(person),
+            sleep: account.and_then(|account| account.sleep.clone()),
         }
     }
 
@@ -85,6 +87,10 @@ impl Shard {
                     return shard.open_personal(code, sender, times, edit.applied);
                 }
                 Kind::Share(share) => shard.share_speaker(sender.account()?, share, edit)?,
+                Kind::SetSleep(asked) => shard.set_sleep(sender.account()?, asked, edit)?,
+                Kind::EndSleep(person) => {
+                    shard.end_sleep(PersonId::from_wire(person).map_err(Malformed::from)?, edit);
+                }
                 Kind::Drop(log::DropSpeaker { person, .. }) | Kind::Rewind(person) => {
                     let person = PersonId::from_wire(person).map_err(Malformed::from)?;
                     shard.change_speakers_of(person, &[], kind, edit)?;
@@ -150,6 +156,7 @@ impl Shard {
             Kind::Adjust(change) => adjust(&mut account, change, now_ms)?,
             Kind::Drop(drop) => remove_dead(&mut account, &drop.speaker),
             Kind::Rewind(_) | Kind::SetCap(_) | Kind::OpenRoom(_) | Kind::Share(_) => {}
+            Kind::SetSleep(_) | Kind::EndSleep(_) => {}
         }
         self.store_speakers(person, account, kind, edit);
         self.release_unused(person, edit);

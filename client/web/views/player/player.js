@@ -181,11 +181,15 @@ function output() {
     volume.hidden = isIos && !!decks.local;
     if (!volume.matches(':active')) volume.value = `${level().volume}`;
   });
+  const toggleMute = () =>
+    sound.elsewhere && !decks.local
+      ? attempt(async () => (await import('../../state/remote.js')).muteControlled(!level().muted))
+      : sound.mute(!sound.isMuted);
   const mute = live(
     undefined,
     () => level().muted,
     () =>
-      iconButton(level().muted ? 'muted' : 'sound', 'Mute', () => set(level().volume, !level().muted), {
+      iconButton(level().muted ? 'muted' : 'sound', 'Mute', toggleMute, {
         id: 'mute',
         ariaPressed: `${level().muted}`,
       }),
