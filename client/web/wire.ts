@@ -117,6 +117,7 @@ export type Methods = {
   'Speakers/PersonalRoom': { request: Input<PersonalRoomRequest>; reply: PersonalRoomReply };
   'Speakers/Send': { request: Input<SendSoundRequest>; reply: SpeakerList };
   'Speakers/SetCap': { request: Input<SpeakerCap>; reply: SpeakerCap };
+  'Speakers/SetSleep': { request: Input<SetSleepRequest>; reply: SpeakerList };
   'Speakers/Share': { request: Input<ShareSpeakerRequest>; reply: SpeakerList };
   'Speakers/Take': { request: Input<TakeSoundRequest>; reply: SpeakerList };
   'Speakers/Watch': { request: Input<WatchSpeakersRequest>; reply: SpeakerList };
@@ -316,6 +317,7 @@ export type SendSoundRequest = { speaker: string; room: string; also: boolean; r
 export type SetLastFmKeyRequest = { api_key: string; secret: string; url: string; };
 export type SetPositionReply = { };
 export type SetPositionRequest = { id: string; position_ms: number; clear: boolean; user: string; };
+export type SetSleepRequest = { room: string; after_secs: number; mutes: boolean; request: string; };
 export type ShareSpeakerRequest = { speaker: string; account: string; invite: string; withdraw: boolean; };
 export type ShowLiveReply = { stream: number; title: string; problem: string; };
 export type ShowLiveRequest = { room: string; };
@@ -327,6 +329,7 @@ export type SimilarReply = { songs: SimilarSong[]; artists: Row[]; };
 export type SimilarRequest = { id: string; room: string; limit: number; user: string; };
 export type SimilarSong = { song: Row; reason: string; };
 export type SkippedFile = { path: string; reason: string; };
+export type SleepTimer = { room: string; at_ms: number; after_song: boolean; mutes: boolean; };
 export type SmartRule = { field: string; operator: string; value: string; rules: SmartRule[]; };
 export type SmartRules = { rules: SmartRule[]; any: boolean; order: string[]; limit: number; };
 export type SocialReply = { };
@@ -338,7 +341,7 @@ export type SourceStatus = { name: string; node: number; online: boolean; items:
 export type SourceUse = { playlists: number; entries: number; likes: number; };
 export type Speaker = { id: string; name: string; device: string; room: string; sounds: boolean; at_ms: number; volume: number; muted: boolean; take: number; delay_ms: number; asked_room: string; asked_also: boolean; house: string; is_borrowed: boolean; is_bridge: boolean; };
 export type SpeakerCap = { cap: number; };
-export type SpeakerList = { revision: number; speakers: Speaker[]; cap: number; room: string; house: HouseSpeaker[]; takeover: Takeover; };
+export type SpeakerList = { revision: number; speakers: Speaker[]; cap: number; room: string; house: HouseSpeaker[]; takeover: Takeover; sleep: SleepTimer; };
 export type StartLiveReply = { stream: number; };
 export type StartLiveRequest = { room: string; kind: string; name: string; url: string; delay_ms: number; user: string; request: string; };
 export type StartRadioRequest = { room: string; id: string; now: boolean; request: string; user: string; };

@@ -171,7 +171,8 @@ fn only_the_speaker_itself_learns_the_borrowers_room() {
 
 #[test]
 fn a_speaker_returns_to_its_party_and_volume_and_the_borrowers_music_waits() {
-    let ends: [fn(&Home) -> (u8, Kind); 4] = [
+    type End = fn(&Home) -> (u8, Kind);
+    let ends: [End; 4] = [
         |home| (CARL, home.adjust(None, true)),
         |home| (BOBS_PHONE, home.adjust(None, true)),
         |home| (BOBS_PHONE, home.share(CARL, true)),
