@@ -48,6 +48,7 @@
 //! | `audio` | Decoding, mixing and sound devices |
 //! | `net` | Connections to nodes, sessions and logins |
 //! | `print` | What `jam` prints: text, JSON, templates and its log |
+//! | `held_file` | Locked files by which running players know of each other |
 //! | `error` | Failures and exit codes |
 
 pub mod audio;

@@ -215,7 +215,7 @@ test('a terminal and a page make a stereo pair, and each remembers its side', as
     `${server.music}/Pair.flac`,
   ]);
   jam('library', 'scan', '--wait');
-  jam('--room', room, 'play', 'Pair');
+  jam('--room', room, 'play', '--find', 'Pair');
   await plays('host', 'left');
   // `pitchOf` hears the left side of a recording.
   for (const [name, ...flags] of [['shelf', '--channel=right'], ['shelf-again']]) {

@@ -82,11 +82,17 @@ impl App<'_> {
 
     /// A call of Jam's own API by the same person.
     pub fn native(&self, method: &str, message: Value) -> Value {
+        let body = self.native_text(method, message);
+        serde_json::from_str(&body).expect(&body)
+    }
+
+    /// The body of the answer to such a call, which is a sentence if it is refused.
+    pub fn native_text(&self, method: &str, message: Value) -> String {
         let headers =
             format!("Content-Type: application/json\r\nAuthorization: Bearer {}\r\n", self.token);
         let (_, body) =
             self.http(&format!("POST /web/api/{method}"), &headers, &message.to_string());
-        serde_json::from_str(&body).expect(&body)
+        body
     }
 
     /// `METHOD?QUERY`, in which `{A}` stands for the id of the song with that title.

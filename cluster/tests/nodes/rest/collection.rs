@@ -22,7 +22,8 @@ async fn apps_get_smart_playlists_and_artists_as_far_as_they_may_see_them() {
         json!([0, 0, 0, ""])
     );
     assert_eq!(bob.error(&format!("getCoverArt?id={artist}")), 70);
-    assert!(!bob.native("Sources/Artist", json!({"id": artist})).to_string().contains("night"));
+    let refusal = bob.native_text("Sources/Artist", json!({"id": artist}));
+    assert!(refusal.starts_with("the library has no such artist"), "{refusal}");
 }
 
 /// Returns the id of the artist.

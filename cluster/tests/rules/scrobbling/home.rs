@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::ids::TrackId;
+use jam_proto::ids::{EntryId, TrackId};
 use jam_proto::wire::v1::offline_client::OfflineClient;
 use jam_proto::wire::v1::plays_client::PlaysClient;
 use jam_proto::wire::v1::scrobbling_client::ScrobblingClient;
@@ -43,7 +43,7 @@ impl Home {
         .await;
         let track = home.upload().await;
         let enqueue = Command::Enqueue { track, next: false, title: String::new() };
-        for command in [enqueue, Command::Play { entry: None }] {
+        for command in [enqueue, Command::Play { entry: Some(EntryId(1)) }] {
             assert_eq!(home.site.send(&home.site.operator, &home.site.room, command).await, Ok(()));
         }
         home

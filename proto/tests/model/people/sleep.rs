@@ -68,7 +68,7 @@ fn a_timer_pauses_the_room_once_and_not_early() {
     assert_eq!(bedroom.state(), (true, false, true));
     bedroom.end_at(400);
     assert_eq!(bedroom.state(), (false, false, false));
-    bedroom.0.does(BOB, Command::Play { entry: None });
+    bedroom.0.does(BOB, Command::Play { entry: Some(EntryId(1)) });
     bedroom.end_at(401);
     assert_eq!(bedroom.state(), (true, false, false));
 }
