@@ -9,7 +9,7 @@ use crate::library::ItemId;
 /// Separate stretches of listening that are remembered. Beyond that the oldest gap closes, and nothing in it can count any more.
 const COVERED_MAX: usize = 64;
 
-/// One queue entry as it was heard, or one song's count for a month. 32 bytes.
+/// One queue entry as it was heard, or one song's count for a month. 40 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Play {
@@ -25,6 +25,8 @@ pub struct Play {
     pub longest_ms: u32,
     /// What all of them heard together.
     pub heard_ms: u64,
+    /// When it reached the cluster, if that was long after `at_unix`, which is only a device's claim. Otherwise 0.
+    pub reported_unix: u32,
 }
 
 /// Plays and monthly counts in flat vectors, which snapshots share until the next change.
@@ -42,7 +44,7 @@ pub struct History {
 
 impl Play {
     pub(crate) fn new(entry: u64, item: ItemId, at_unix: u32) -> Self {
-        Self { entry, item, at_unix, listeners: 0, longest_ms: 0, heard_ms: 0 }
+        Self { entry, item, at_unix, listeners: 0, longest_ms: 0, heard_ms: 0, reported_unix: 0 }
     }
 
     /// Whether it was heard for long enough.
@@ -74,6 +76,7 @@ impl Play {
 
     fn add(&mut self, other: Self) {
         self.at_unix = self.at_unix.min(other.at_unix);
+        self.reported_unix = self.reported_unix.min(other.reported_unix);
         self.listeners = self.listeners.saturating_add(other.listeners);
         self.longest_ms = self.longest_ms.max(other.longest_ms);
         self.heard_ms = self.heard_ms.saturating_add(other.heard_ms);
@@ -114,6 +117,7 @@ impl History {
         });
         let play = &mut self.plays[index];
         play.at_unix = play.at_unix.min(new.at_unix);
+        play.reported_unix = play.reported_unix.max(new.reported_unix);
         play.heard_ms = play.heard_ms.saturating_add(fresh_ms);
         play.longest_ms = play.heard_ms.try_into().unwrap_or(u32::MAX);
         play.listeners = (play.heard_ms >= COUNTS_AFTER_MS).into();

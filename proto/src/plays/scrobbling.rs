@@ -91,9 +91,16 @@ impl Scrobbling {
 
     /// What a person's players tell them while a connection waits for a new token.
     pub fn notice(&self, person: PersonId) -> Option<String> {
-        let title = self.of(person).iter().find(|it| it.stored.token.is_none())?.title();
+        let stopped = self.of(person).iter().find(|it| it.stored.token.is_none())?;
+        let title = stopped.title();
+        let problem = &stopped.stored.problem;
+        let service = match stopped.stored.url.as_str() {
+            _ if stopped.stored.is_lastfm => "lastfm".to_owned(),
+            LISTENBRAINZ_URL => "listenbrainz".to_owned(),
+            url => format!("listenbrainz {url}"),
+        };
         Some(format!(
-            "Your plays are waiting for {title}. Connect it again in your account's settings, or with `jam scrobble`."
+            "Your plays are waiting for {title}: {problem}. Connect it again in your account's settings, or with `jam scrobble connect {service}`."
         ))
     }
 

@@ -66,13 +66,16 @@ pub(super) fn read_key(key: Option<&log::PersonKey>) -> Result<Author, Malformed
 }
 
 fn write_history(key: &Author, history: &History) -> log::StoredHistory {
-    let write = |&Play { entry, item, at_unix, listeners, longest_ms, heard_ms }| log::StoredPlay {
-        entry,
-        item: item.0,
-        at_unix,
-        listeners,
-        longest_ms,
-        heard_ms,
+    let write = |&Play { entry, item, at_unix, listeners, longest_ms, heard_ms, reported_unix }| {
+        log::StoredPlay {
+            entry,
+            item: item.0,
+            at_unix,
+            listeners,
+            longest_ms,
+            heard_ms,
+            reported_unix,
+        }
     };
     log::StoredHistory {
         listener: write_key(key),
@@ -87,13 +90,22 @@ fn read_history(stored: &log::StoredHistory) -> Result<History, Malformed> {
     if !stored.covered_ms.is_sorted() || !stored.plays.is_sorted_by(|a, b| a.entry < b.entry) {
         return Err(Malformed::Contradiction("plays are out of order"));
     }
-    let read = |&log::StoredPlay { entry, item, at_unix, listeners, longest_ms, heard_ms }| Play {
+    let read = |&log::StoredPlay {
+                    entry,
+                    item,
+                    at_unix,
+                    listeners,
+                    longest_ms,
+                    heard_ms,
+                    reported_unix,
+                }| Play {
         entry,
         item: ItemId(item),
         at_unix,
         listeners,
         longest_ms,
         heard_ms,
+        reported_unix,
     };
     Ok(History {
         covered: stored.covered_ms.chunks_exact(2).map(|pair| pair[0]..pair[1]).collect(),

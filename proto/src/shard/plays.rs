@@ -10,6 +10,7 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId};
+use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId};
 use crate::limits::PIECES_MAX;
 use crate::plays::{BATCH_SPANS_MAX, COUNTS_AFTER_MS, Play, Plays, key_of};
@@ -22,6 +23,8 @@ use crate::wire::v1 as wire;
 
 /// Listening that is reported later than this does not count.
 const LATE_MS_MAX: i64 = 7 * 24 * 3600 * 1000;
+/// A play that is reported later than this after its start keeps the time of its report. Connected players take minutes.
+const ON_TIME_SECS: i64 = 3600;
 /// Once this many people have privacy settings, people without a login can store none.
 const PRIVACY_MAX: usize = 100_000;
 
@@ -120,6 +123,7 @@ impl Shard {
                 };
                 let at_unix = record.now_unix.saturating_sub((now.as_millis() - span.start) / 1000);
                 let play = Play::new(claim.entry, item, at_unix.clamp(0, u32::MAX.into()) as u32);
+                let play = self.with_report_time(play, record.now_unix);
                 self.hear(&code, &key, play, span);
             }
         }
@@ -127,6 +131,15 @@ impl Shard {
         let is_personal = self.is_personal(&code);
         self.plays.describe(&code, room.name(), owner.unwrap_or_default(), is_personal);
         Ok(())
+    }
+
+    /// A royalty report's daily cap needs this, since a device may claim any date.
+    fn with_report_time(&self, play: Play, now_unix: i64) -> Play {
+        let is_late = now_unix.saturating_sub(play.at_unix.into()) > ON_TIME_SECS;
+        if !is_late || self.level() < FeatureLevel::COLLECTION {
+            return play;
+        }
+        Play { reported_unix: now_unix.try_into().unwrap_or(u32::MAX), ..play }
     }
 
     fn hear(&mut self, code: &RoomCode, key: &Author, play: Play, span: Range<i64>) {
@@ -159,7 +172,7 @@ impl Shard {
         let viewer = self.viewer(sender.author.id(), sender.operates, None);
         let plays = report.plays.iter().filter_map(|claim| {
             let item = self.item_for(&viewer, ItemId::parse(&claim.id)?).ok()?;
-            Some(reported(claim, item, report.now_unix))
+            Some(self.with_report_time(reported(claim, item, report.now_unix), report.now_unix))
         });
         let plays: Vec<Play> = plays.collect();
         let batch = (report.number > 0).then_some((report.sender, report.number));

@@ -133,6 +133,12 @@ fn remark_on_counts(output: Output, args: &ReportArgs, songs: &[CountedSong], ta
         let all: u64 = songs.iter().map(|song| song.plays + song.left_out).sum();
         let all = text::count(all as usize, "play");
         output.remark(&format!("the daily cap of {cap} left out {left_out} of {all}"));
+        let late: u64 = songs.iter().map(|song| song.left_out_late).sum();
+        if late > 0 {
+            output.remark(&format!(
+                "for {late} of those, the cap was reached on the day they were reported; they are offline or back-dated plays"
+            ));
+        }
     }
     let unlisted = songs.iter().filter(|song| royalties::shares_of(song, table).is_none()).count();
     if args.royalties.shares.is_some() && unlisted > 0 {
@@ -144,8 +150,8 @@ fn remark_on_counts(output: Output, args: &ReportArgs, songs: &[CountedSong], ta
 }
 
 fn song_json(song: &CountedSong) -> Value {
-    let CountedSong { id, title, artist, isrc, plays, left_out, .. } = song;
-    json!({"type": "song", "id": id, "title": title, "artist": artist, "isrc": isrc, "plays": plays, "left_out": left_out})
+    let CountedSong { id, title, artist, isrc, plays, left_out, left_out_late, .. } = song;
+    json!({"type": "song", "id": id, "title": title, "artist": artist, "isrc": isrc, "plays": plays, "left_out": left_out, "left_out_late": left_out_late})
 }
 
 fn song_cells(song: &CountedSong) -> Vec<String> {

@@ -116,6 +116,7 @@ impl Reader {
             seconds: u64::from(play.longest_ms) / 1000,
             listeners: play.listeners,
             listener_seconds: play.heard_ms / 1000,
+            reported_unix: play.reported_unix.into(),
         }
     }
 }

@@ -61,6 +61,7 @@ impl Reader {
         for (song, total) in songs.iter_mut().zip(tally.totals) {
             song.plays = total.plays;
             song.left_out = total.left_out;
+            song.left_out_late = total.left_out_late;
             song.weight = total.weight;
         }
         CountedSongs { songs }
@@ -84,11 +85,15 @@ fn line_key<'a>(code: &'a RoomCode, play: &Play) -> LineKey<'a> {
 
 fn listens(play: &Play, Indexes { song, recording }: Indexes) -> Listens {
     let length_secs = |month: Month| Month(month.0 + 1).start_unix() - month.start_unix();
+    let month_secs = play.month().map(length_secs);
+    // A monthly count that began to arrive within its month may have come on any of its days.
+    let late_from_unix = i64::from(play.at_unix) + month_secs.unwrap_or(1);
     Listens {
         song,
         recording,
         at_unix: play.at_unix.into(),
-        month_secs: play.month().map(length_secs),
+        month_secs,
+        reported_unix: Some(i64::from(play.reported_unix)).filter(|unix| *unix >= late_from_unix),
         count: play.listeners.into(),
     }
 }

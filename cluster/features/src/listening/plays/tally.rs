@@ -24,6 +24,8 @@ pub(super) struct Listens {
     pub at_unix: i64,
     /// The length of the month of a monthly count.
     pub month_secs: Option<i64>,
+    /// When they reached the cluster, if that was late.
+    pub reported_unix: Option<i64>,
     pub count: u64,
 }
 
@@ -31,6 +33,8 @@ pub(super) struct Listens {
 pub(super) struct Total {
     pub plays: u64,
     pub left_out: u64,
+    /// The part of `left_out` that only the day of its report excludes.
+    pub left_out_late: u64,
     pub weight: u64,
 }
 
@@ -40,22 +44,39 @@ pub(super) struct Tally<'a> {
     pub totals: Vec<Total>,
 }
 
+impl Listens {
+    /// As if they were heard when they reached the cluster.
+    fn as_reported(&self) -> Self {
+        self.reported_unix.map_or(*self, |at_unix| Self { at_unix, month_secs: None, ..*self })
+    }
+}
+
 impl<'a> Tally<'a> {
     pub fn new(rules: &'a PlayCounting, songs: usize) -> Self {
         Self { rules, totals: vec![Total::default(); songs] }
     }
 
     /// Adds all that one person has heard, in whichever rooms.
+    ///
+    /// The cap holds for the day on which plays were reported as well as for their date, so back-dating them gains nothing.
     pub fn add_listener(&mut self, heard: &[Listens]) {
-        let mut unused = BTreeMap::new();
+        let mut unused_by_date = BTreeMap::new();
+        let mut unused_by_report = BTreeMap::new();
         let mut by_song = BTreeMap::<usize, u64>::new();
-        for listens in heard {
-            let key = (listens.recording, self.day(listens.at_unix), listens.month_secs);
-            let unused = unused.entry(key).or_insert_with(|| self.cap(listens));
-            let counted = listens.count.min(*unused);
-            *unused -= counted;
+        let mut on_time_first = Vec::from_iter(heard);
+        on_time_first.sort_by_key(|listens| listens.reported_unix.is_some());
+        for listens in on_time_first {
+            let reported = listens.as_reported();
+            let of_date = unused_by_date.entry(self.key(listens)).or_insert(self.cap(listens));
+            let of_report =
+                unused_by_report.entry(self.key(&reported)).or_insert(self.cap(&reported));
+            let within_date = listens.count.min(*of_date);
+            let counted = within_date.min(*of_report);
+            *of_date -= counted;
+            *of_report -= counted;
             *by_song.entry(listens.song).or_default() += counted;
             self.totals[listens.song].left_out += listens.count - counted;
+            self.totals[listens.song].left_out_late += within_date - counted;
         }
         let plays: Vec<u64> = by_song.values().copied().collect();
         let weights = match self.rules.per_listener {
@@ -77,6 +98,11 @@ impl<'a> Tally<'a> {
             self.add_listener(&one);
             heard.retain(|listens| listens.count > 0);
         }
+    }
+
+    /// The same for plays that share a cap.
+    fn key(&self, listens: &Listens) -> (usize, i64, Option<i64>) {
+        (listens.recording, self.day(listens.at_unix), listens.month_secs)
     }
 
     /// A monthly count has no days, so it may have the cap of each.

@@ -110,6 +110,23 @@ fn plays_of_downloads_and_apps_are_queued_once_unless_the_history_is_off() -> Re
 }
 
 #[test]
+fn a_late_play_keeps_the_time_of_its_report() -> Result<(), Rejection> {
+    let mut cluster = connected()?;
+    // This gives the track an item.
+    cluster.hears(BOB, 1, 100, 101)?;
+    let play =
+        |secs: i64| ReportedPlay { id: "song-1".into(), at_unix: START_UNIX + secs, heard_ms: 0 };
+    let plays = vec![play(-90_000), play(-600)];
+    let report = log::ReportPlays { plays, now_unix: START_UNIX, ..Default::default() };
+    cluster.change_plays(BOB, plays_change::Kind::Report(report))?;
+    let restored = cluster.shard.clone().refounded()?;
+    let histories = restored.plays().rooms().flat_map(|(_, room)| room.histories());
+    let counted = histories.flat_map(|it| it.iter()).filter(|it| it.counts());
+    assert_eq!(Vec::from_iter(counted.map(|it| i64::from(it.reported_unix))), [START_UNIX, 0]);
+    Ok(())
+}
+
+#[test]
 fn only_accounts_connect_and_only_operators_set_the_key() -> Result<(), Rejection> {
     let mut cluster = connected()?;
     assert_eq!(needed(&op(BOB, add())), FeatureLevel(17));
@@ -134,7 +151,9 @@ fn a_restore_keeps_the_plays_and_asks_for_new_tokens() -> Result<(), Rejection> 
 
     cluster.shard = cluster.shard.clone().refounded()?;
     assert_eq!(cluster.shard.scrobbling().sealing_keys().count(), 0);
-    assert!(cluster.shard.scrobbling().notice(BOBS_ID).is_some());
+    let notice = cluster.shard.scrobbling().notice(BOBS_ID).unwrap_or_default();
+    assert!(notice.contains("restored from a backup"), "{notice}");
+    assert!(notice.contains("`jam scrobble connect listenbrainz http://nas`"), "{notice}");
     assert_eq!(waiting(&cluster), [100]);
     Ok(())
 }

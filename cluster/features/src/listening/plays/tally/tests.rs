@@ -8,7 +8,7 @@ use super::*;
 const HOUR_SECS: i64 = 3600;
 
 fn play(song: usize, at_unix: i64) -> Listens {
-    Listens { song, recording: song, at_unix, month_secs: None, count: 1 }
+    Listens { song, recording: song, at_unix, month_secs: None, reported_unix: None, count: 1 }
 }
 
 /// One play an hour, for a day.
@@ -31,6 +31,32 @@ fn a_cap_holds_for_each_person_song_and_day() {
     tally.add_listener(&[looped(0, 0), looped(0, DAY_SECS), vec![play(1, 0)]].concat());
     tally.add_listener(&[play(0, 0)]);
     assert_eq!(counts(&tally), [[5, 44], [1, 0]]);
+}
+
+#[test]
+fn back_dated_plays_share_the_cap_of_the_day_of_their_report() {
+    let late = |song: usize, day: i64, reported_day: i64| Listens {
+        reported_unix: Some(reported_day * DAY_SECS),
+        ..play(song, day * DAY_SECS)
+    };
+    let rules = capped(1);
+    let mut tally = Tally::new(&rules, 3);
+    let at_once = (0..29).map(|day| late(0, day, 29));
+    tally.add_listener(&Vec::from_iter(at_once.chain([play(0, 29 * DAY_SECS)])));
+    // An app that reports each day's play on the next day loses none.
+    tally.add_listener(&Vec::from_iter((0..29).map(|day| late(1, day, day + 1))));
+    tally.add_listener(&[Listens {
+        month_secs: Some(31 * DAY_SECS),
+        count: 31,
+        ..late(2, 0, 500)
+    }]);
+    assert_eq!(counts(&tally), [[1, 29], [29, 0], [1, 30]]);
+    assert_eq!(Vec::from_iter(tally.totals.iter().map(|it| it.left_out_late)), [29, 0, 30]);
+
+    let rules = capped(0);
+    let mut uncapped = Tally::new(&rules, 1);
+    uncapped.add_listener(&[late(0, 0, 29), late(0, 1, 29)]);
+    assert_eq!(counts(&uncapped), [[2, 0]]);
 }
 
 #[test]
