@@ -113,7 +113,11 @@ async fn disconnect(options: &Options, word: &str) -> Result<(), Failure> {
     let own = list(options, &mut cluster).await?.scrobblers;
     let found = find(&own, word)?;
     let waiting = text::count(found.waiting as usize, "play");
-    confirm(&format!("Disconnect {}, and never send {waiting}?", name(found)), found.waiting == 0)?;
+    let question = format!(
+        "`jam scrobble connect` replaces a token and keeps the plays that wait.\nDisconnect {}, and never send {waiting}?",
+        name(found)
+    );
+    confirm(&question, found.waiting == 0)?;
     let asked = wire::RemoveScrobblerRequest { id: found.id };
     once::send(options, &mut cluster, "the disconnection", async |node| {
         node.service(ScrobblingClient::new).remove(asked).await
@@ -121,6 +125,9 @@ async fn disconnect(options: &Options, word: &str) -> Result<(), Failure> {
     .await?;
     let said = || format!("Your plays no longer go to {}.", name(found));
     options.output().show(|| json!({"disconnected": found.url, "unsent": found.waiting}), said);
+    if found.waiting > 0 {
+        options.output().warn(&format!("{waiting} had not been sent, and never will be"));
+    }
     Ok(())
 }
 

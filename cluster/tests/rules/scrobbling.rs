@@ -59,7 +59,8 @@ async fn players_and_apps_announce_their_songs_and_send_each_play_once() {
     let create = wire::AppPasswordsRequest { create: Some("car".into()), ..Default::default() };
     let app = settled(async || AppPasswordsClient::new(home.signed()).manage(create.clone()).await);
     let key = app.await.expect("an app password").password;
-    for query in ["submission=false", "time=1700000000000", "time=1700000000000"] {
+    // The same play twice, first with the seconds that some apps send.
+    for query in ["submission=false", "time=1700000000", "time=1700000000000"] {
         let path = format!("/rest/scrobble?apiKey={key}&v=1.16.1&c=car&f=json&id={SONG}&{query}");
         let response = home.site.cluster.page(1, &path).await;
         assert!(response.contains(r#""ok""#), "{response}");
@@ -120,7 +121,11 @@ async fn a_refused_token_is_shown_and_its_plays_wait_for_the_next_one() {
     home.hear_offline(&all[..1]).await;
     let shown = home.shows("the refusal", |it| it.state == "needs_token").await;
     assert!(shown.problem.contains("refused the token (bad: Token …)"), "{shown:?}");
-    assert!(home.report_room().await.contains("Connect it again"));
+    let notice = home.report_room().await;
+    assert!(
+        notice.contains("refused the token") && notice.contains("scrobble connect"),
+        "{notice}"
+    );
     home.hear_offline(&all[1..]).await;
 
     assert_eq!(home.add("listenbrainz", &url(""), TOKEN).await, Err(ErrorCode::Invalid));

@@ -116,15 +116,22 @@ pub(super) async fn privacy(
     let now = cluster
         .edit("the settings", &mut false, async |node, _| node.plays().privacy(asked.clone()).await)
         .await?;
-    let row = |name, is_on, what| {
-        [name, if is_on { "on" } else { "off" }, what].map(str::to_owned).to_vec()
+    let row = |name, is_on, if_on, if_off| {
+        let cells = if is_on { [name, "on", if_on] } else { [name, "off", if_off] };
+        cells.map(str::to_owned).to_vec()
     };
     let rows = [
-        row("history", now.history, "the cluster records your plays"),
+        row(
+            "history",
+            now.history,
+            "the cluster records your plays",
+            "the cluster does not record your plays",
+        ),
         row(
             "listening-now",
             now.listening_now,
             "other accounts see the song that you hear, and your plays count in Popular",
+            "other accounts do not see the song that you hear, and your plays do not count in Popular",
         ),
     ];
     options.output().show(|| json!(now), || text::table(&rows));

@@ -57,6 +57,7 @@ pub(super) fn song(view: &View, item: &Item) -> Element {
         .text("displayComposer", details.composer)
         .number_if_any("track", details.number)
         .number_if_any("discNumber", details.disc)
+        .number_if_any("bpm", details.bpm)
         .number_if_any("year", year(&details.date))
         .text_if_any("genre", details.genres.first().map_or("", |it| it.name.as_str()))
         .text_if_any("coverArt", cover)

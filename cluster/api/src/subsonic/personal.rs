@@ -18,6 +18,11 @@ use super::elements;
 use super::failure::{Answer, Failure};
 use super::view::View;
 
+/// October 2002. ListenBrainz rejects earlier plays.
+const EARLIEST_PLAY_UNIX: u64 = 1_033_430_400;
+/// As seconds this is in the year 2286, and as milliseconds in 1970.
+const TIME_IN_SECS_MAX: u64 = 10_000_000_000;
+
 pub(super) async fn star(call: &Call, undo: bool) -> Reply {
     let ids = call.compute(Box::new(starred_ids)).await?;
     let like = LikeRequest { ids, undo, ..LikeRequest::default() };
@@ -71,7 +76,7 @@ fn reported_plays(view: &View) -> Result<Vec<ReportedPlay>, Failure> {
     let (first, times_ms) =
         (view.parameters.required("id")?, view.parameters.numbers::<u64>("time")?);
     let play = |(at, id): (usize, &str)| {
-        let at_unix = times_ms.get(at).map_or(0, |ms| (ms / 1000) as i64);
+        let at_unix = times_ms.get(at).copied().map_or(0, played_unix);
         Some(ReportedPlay {
             id: view.item(id).ok()?.id.to_string(),
             at_unix,
@@ -84,6 +89,12 @@ fn reported_plays(view: &View) -> Result<Vec<ReportedPlay>, Failure> {
         view.item(first)?;
     }
     Ok(plays)
+}
+
+/// Some apps send seconds instead of milliseconds. An impossible time gives 0, which stands for now.
+fn played_unix(time: u64) -> i64 {
+    let secs = if time <= TIME_IN_SECS_MAX { time } else { time / 1000 };
+    if secs < EARLIEST_PLAY_UNIX { 0 } else { secs as i64 }
 }
 
 pub(super) async fn save_queue(call: &Call, is_by_index: bool) -> Reply {

@@ -50,6 +50,8 @@ impl Answer {
         let body: Value = serde_json::from_slice(&bytes).unwrap_or_default();
         let message = body["message"].as_str().or(body["error"].as_str());
         let message = quote(message.unwrap_or("no reason was given"), token);
+        // It is shown within a sentence.
+        let message = message.trim_end_matches('.').to_owned();
         Ok(Self { status, wait, body, message })
     }
 
