@@ -18,6 +18,9 @@ pub const BIOGRAPHY_CHARS_MAX: usize = 10_000;
 const NAME_CHARS_MAX: usize = 400;
 /// Kodi's codes for bold and italic text.
 const STYLE_CODES: [&str; 4] = ["[B]", "[/B]", "[I]", "[/I]"];
+/// The HTML elements that biographies have.
+const ELEMENTS: &str = "a abbr b big blockquote body br center cite code dd div dl dt em font h1 h2 h3 h4 h5 h6 hr html i \
+    iframe img li ol p pre q s script section small span strong style sub sup table tbody td th thead tr u ul";
 
 /// What an `artist.nfo` says. Each text may be empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -124,13 +127,12 @@ fn children_of_artist(xml: &str) -> BTreeMap<String, String> {
     children
 }
 
-/// A `<` that begins no tag stays, as in `<3`.
+/// A `<` that begins no tag stays, as in `<3` and `<ann@example.org>`.
 fn without_tags(html: &str) -> String {
     let mut parts = html.split('<');
     let mut text = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let is_tag = part.trim_start_matches('/').starts_with(|it: char| it.is_ascii_alphabetic());
-        match part.split_once('>').filter(|_| is_tag) {
+        match part.split_once('>').filter(|(tag, _)| is_tag(tag)) {
             Some((tag, after)) => {
                 let name = tag.split([' ', '/']).next().unwrap_or_default().to_ascii_lowercase();
                 text += match name.as_str() {
@@ -144,6 +146,12 @@ fn without_tags(html: &str) -> String {
         }
     }
     text
+}
+
+/// `inner` is what stands between `<` and `>`.
+fn is_tag(inner: &str) -> bool {
+    let mut words = inner.trim_start_matches('/').split(|it: char| it == '/' || it.is_whitespace());
+    words.next().is_some_and(|name| ELEMENTS.split(' ').any(|it| it.eq_ignore_ascii_case(name)))
 }
 
 #[cfg(test)]
@@ -190,6 +198,8 @@ mod tests {
             Nfo::parse("https://example.org/1\r\nWe <3 her.\r\n\r\n\r\nMore").biography,
             "We <3 her.\n\nMore"
         );
+        let prose = "Mail <bjork@example.org>, or see <https://example.org> and <the book>";
+        assert_eq!(Nfo::parse(prose).biography, prose);
         for text in ["", "https://example.org/1", "<album><biography>No</biography></album>"] {
             assert_eq!(Nfo::parse(text), Nfo::default(), "{text}");
         }

@@ -60,9 +60,12 @@ pub enum NspError {
     /// Invalid JSON.
     #[error("it is not JSON: {0}; fix that place")]
     Syntax(String),
-    /// It has no group of rules, or two.
-    #[error("it needs a list of rules under either `all` or `any`")]
+    /// It has no group of rules, or an empty one.
+    #[error("it has no rules; put at least one in a list under `all` or `any`")]
     NoRules,
+    /// It has two groups of rules at the top.
+    #[error("it has both `all` and `any` at the top; move one into the list of the other")]
+    TwoGroups,
     /// Each as the file has it.
     #[error("Jam can't follow {}; remove or change each in the file", .0.join(" and "))]
     Unsupported(Vec<String>),
@@ -122,6 +125,9 @@ impl Translator {
                 }
                 _ => list.unknown_keys.push(quoted(key)),
             }
+        }
+        if groups.len() > 1 {
+            return Err(NspError::TwoGroups);
         }
         let [(is_any, rules)] = groups[..] else { return Err(NspError::NoRules) };
         list.is_any = is_any;
@@ -186,7 +192,12 @@ impl Translator {
     }
 
     fn refuse(&mut self, key: &str, value: &Value) {
-        self.unsupported.push(quoted(&format!("\"{key}\": {value}")));
+        let rule = quoted(&format!("\"{key}\": {value}"));
+        let field = value.as_object().filter(|it| it.len() == 1).and_then(|it| it.keys().next());
+        self.unsupported.push(match field.and_then(|field| conditions::accepted(field)) {
+            Some(accepted) => format!("{rule} (this field takes {accepted})"),
+            None => rule,
+        });
     }
 }
 

@@ -24,6 +24,7 @@ Fields and their operators:
   liked
       is yes, is no
 
+A value that could be read as more rules needs quotes of its own: \"title is 'Not Afraid'\".
 If you have a smart playlist of this name, what you give replaces that part of it.";
 
 #[derive(Subcommand, Debug)]
@@ -297,8 +298,11 @@ pub(crate) struct SmartArgs {
     #[arg(value_name = "RULE")]
     pub rules: Vec<String>,
     /// A song needs to match only one of the rules
-    #[arg(long, requires = "rules")]
+    #[arg(long)]
     pub any: bool,
+    /// A song needs to match all rules, as in a new playlist; this undoes --any
+    #[arg(long, conflicts_with = "any")]
+    pub match_all: bool,
     /// Fields to sort by, with commas between them and - before a descending one, or random [default: title]
     #[arg(long, value_name = "FIELDS", allow_hyphen_values = true)]
     pub order: Option<String>,

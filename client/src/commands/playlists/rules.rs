@@ -5,19 +5,54 @@ use jam_proto::wire::v1::{SmartRule, SmartRules};
 use crate::error::Failure;
 use crate::print::text;
 
-/// `FIELD OPERATOR VALUE`. The value may have spaces.
+/// Only to notice a second rule within a value.
+const FIELDS: &str = "title artist album album-artist genre text year rating plays tempo length track disc liked played added";
+
+/// `FIELD OPERATOR VALUE`. The value may have spaces, and is taken literally if it has quotes of its own.
 pub(super) fn parse(typed: &str) -> Result<SmartRule, Failure> {
-    match Vec::from_iter(typed.split_whitespace()).as_slice() {
-        [field, operator, value @ ..] if !value.is_empty() => Ok(SmartRule {
-            field: field.to_lowercase(),
-            operator: operator.to_lowercase(),
-            value: value.join(" "),
-            rules: Vec::new(),
-        }),
-        _ => Err(Failure::Usage(format!(
-            "'{}' is not a rule; put a field, an operator and a value in one pair of quotes, as in \"genre is jazz\"",
-            text::clean(typed)
-        ))),
+    let refuse = |why: &str| Failure::Usage(format!("'{}' {why}", text::clean(typed)));
+    let words = Vec::from_iter(typed.split_whitespace());
+    let [field, operator, _, ..] = words[..] else {
+        return Err(refuse(
+            "is not a rule; put a field, an operator and a value in one pair of quotes, as in \"genre is jazz\"",
+        ));
+    };
+    let value = words[2..].join(" ");
+    let operator = operator.to_lowercase();
+    let literal = unquoted(&value);
+    if literal.is_none()
+        && let Some(advice) = other_reading(&operator, &value)
+    {
+        let why =
+            format!("is unclear; {advice}, or put the value in single quotes to match it as it is");
+        return Err(refuse(&why));
+    }
+    let value = literal.unwrap_or(&value).to_owned();
+    Ok(SmartRule { field: field.to_lowercase(), operator, value, rules: Vec::new() })
+}
+
+fn unquoted(value: &str) -> Option<&str> {
+    let inner =
+        |quote: char| value.strip_prefix(quote)?.strip_suffix(quote).filter(|it| !it.is_empty());
+    inner('\'').or_else(|| inner('"'))
+}
+
+/// What to type instead, if a value reads like a part of the operator, or like more rules.
+fn other_reading(operator: &str, value: &str) -> Option<&'static str> {
+    let value = value.to_lowercase();
+    let words = Vec::from_iter(value.split_whitespace());
+    let begins_rule = |three: &[&str]| {
+        let is_joint =
+            matches!(three[0], "and" | "or" | "&" | "&&" | "||") || three[0].ends_with([',', ';']);
+        is_joint && FIELDS.split(' ').any(|field| field == three[1])
+    };
+    if words.windows(3).any(begins_rule) {
+        return Some("give each rule its own pair of quotes, with --any if one is enough");
+    }
+    match (operator, &words[..]) {
+        ("is", ["not", _, ..]) => Some("write is-not"),
+        ("contains", ["not", _, ..]) => Some("write does-not-contain"),
+        _ => None,
     }
 }
 
@@ -41,6 +76,9 @@ pub(super) fn describe(all: &SmartRules) -> String {
 
 fn joined(rules: &[SmartRule], is_any: bool) -> String {
     let one = |rule: &SmartRule| match rule.rules.is_empty() {
+        true if other_reading(&rule.operator, &rule.value).is_some() => {
+            format!("\"{} {} '{}'\"", rule.field, rule.operator, rule.value)
+        }
         true => format!("\"{} {} {}\"", rule.field, rule.operator, rule.value),
         false => format!("({})", joined(&rule.rules, rule.field == "any")),
     };
@@ -64,5 +102,22 @@ mod tests {
         );
         assert_eq!(describe(&SmartRules::default()), "all music");
         assert!(matches!(parse("genre is"), Err(Failure::Usage(_))));
+    }
+
+    #[test]
+    fn a_value_that_reads_like_more_than_a_value_needs_quotes() {
+        for typed in [
+            "genre is not jazz",
+            "genre is jazz AND year under 1970",
+            "genre is jazz or genre is blues",
+            "genre is jazz, year under 1970",
+        ] {
+            assert!(matches!(parse(typed), Err(Failure::Usage(_))), "{typed}");
+        }
+        let band = parse("artist is Simon and Garfunkel").expect("a rule");
+        assert_eq!(band.value, "Simon and Garfunkel");
+        let song = parse("title is 'Not Afraid'").expect("a rule");
+        assert_eq!(song.value, "Not Afraid");
+        assert_eq!(joined(&[song], false), r#""title is 'Not Afraid'""#);
     }
 }

@@ -65,7 +65,7 @@ impl Service<'_> {
                     self.output,
                     &entries,
                     entry_json,
-                    entry_cells,
+                    if list.smart { song_cells } else { entry_cells },
                     if list.smart {
                         "no songs match its rules"
                     } else {
@@ -227,6 +227,12 @@ fn entry_cells(entry: &PlaylistEntry) -> Vec<String> {
         rows::length(&song),
         entry.added_by.clone(),
     ]
+}
+
+/// No command takes the entry numbers of a smart playlist, so its rows begin with the song's id.
+fn song_cells(entry: &PlaylistEntry) -> Vec<String> {
+    let song = entry.song.clone().unwrap_or_default();
+    vec![song.id.clone(), rows::name(&song), rows::length(&song)]
 }
 
 /// Lifts the fields of an inner object. The outer ones win.

@@ -22,8 +22,8 @@ impl Service<'_> {
         let mut all = earlier.as_ref().and_then(|list| list.rules.clone()).unwrap_or_default();
         if !typed.is_empty() {
             all.rules = typed;
-            all.any = args.any;
         }
+        all.any = args.any || (all.any && !args.match_all);
         if let Some(order) = &args.order {
             all.order = rules::parse_order(order);
         }
@@ -67,14 +67,21 @@ impl Service<'_> {
         self.save_smart(earlier, asked).await
     }
 
-    /// By its whole name or its id.
+    /// By its whole name or its id. Warns if a new one would share its name with another playlist.
     async fn own_smart(&mut self, name: &str) -> Result<Option<Playlist>, Failure> {
         let wanted = name.trim().to_lowercase();
         let mut lists = self.playlists(false, "", Page::default()).await?;
         lists.retain(|list| {
             let row = row_of(list);
-            list.rules.is_some() && (row.title.to_lowercase() == wanted || row.id == wanted)
+            row.title.to_lowercase() == wanted || row.id == wanted
         });
+        if !lists.is_empty() && lists.iter().all(|list| list.rules.is_none()) {
+            self.output.warn(&format!(
+                "'{}' is not a smart playlist of yours, so it stays, and this makes a second playlist of that name; `jam playlist rename ID NAME` renames one",
+                text::clean(name)
+            ));
+        }
+        lists.retain(|list| list.rules.is_some());
         if lists.len() > 1 {
             return Err(Failure::Usage(format!(
                 "you have several smart playlists called '{}'; rename one with `jam playlist rename ID NAME`",
@@ -111,6 +118,11 @@ impl Service<'_> {
             self.output.warn("a song without a BPM tag has no tempo until it has been queued and Jam has measured it");
         }
         self.output.show(|| playlist_json(&list), || summary(&list));
+        if row_of(&list).songs == 0 {
+            self.output.remark(
+                "no song matches yet; a rule has one value, so for alternatives give several rules and --any",
+            );
+        }
         Ok(())
     }
 }

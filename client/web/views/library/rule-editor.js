@@ -109,7 +109,7 @@ function group(rule, depth, remove) {
       'div',
       'actions',
       addRule,
-      depth < NEW_GROUP_DEPTH_MAX && button('Add a group', () => add(other()), { className: 'plain' }),
+      depth < NEW_GROUP_DEPTH_MAX && button('Add a group', () => add(other()), { glyph: 'add' }),
     ),
   );
 }

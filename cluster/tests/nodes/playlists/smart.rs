@@ -20,6 +20,8 @@ async fn a_smart_playlist_is_made_imported_played_and_exported() {
     assert_eq!(ann.last("search cote --type playlist")["songs"], 2);
     assert_eq!(ann.refusal("playlist add cote zebra"), "forbidden");
     assert_eq!(ann.refusal("playlist smart Cote mood+is+sad"), "invalid");
+    assert_eq!(ann.last("playlist smart cote --any")["rules"]["any"], true);
+    assert_eq!(ann.last("playlist smart cote --match-all")["rules"]["any"], false);
     ann.all("playlist smart cote --order=length");
     let id = made["id"].as_str().expect("an id");
     assert_eq!(ann.last(&format!("playlist create Copy {id}"))["songs"], 2);

@@ -58,11 +58,14 @@ pub(super) fn translate(operator: &str, field: &str, value: &Value) -> Option<Ru
             Rule::group("all", vec![rule("at-least", number(min)?), rule("at-most", number(max)?)])
         }
         // Navidrome compares times with the date's midnight.
-        (Kind::Date, "gt" | "after") => rule("since", date(value)?),
-        (Kind::Date, "lt" | "before") => rule("before", date(value)?),
+        (Kind::Date, "gt" | "after") => rule("since", date(value)?.to_string()),
+        (Kind::Date, "lt" | "before") => rule("before", date(value)?.to_string()),
         (Kind::Date, "intherange") => {
-            let [first, end] = range(value)?;
-            Rule::group("all", vec![rule("since", date(first)?), rule("before", date(end)?)])
+            let [first, last] = range(value)?;
+            // A range includes its last day. Jam's dates have years of four digits.
+            let end = date(last)?;
+            let end = end.succ_opt().filter(|next| next.year() <= 9999).unwrap_or(end).to_string();
+            Rule::group("all", vec![rule("since", date(first)?.to_string()), rule("before", end)])
         }
         (Kind::Date, "inthelast") => rule("within", days()?),
         (Kind::Date, "notinthelast") => rule("not-within", days()?),
@@ -71,6 +74,20 @@ pub(super) fn translate(operator: &str, field: &str, value: &Value) -> Option<Ru
             rule("is", if is_set { "yes" } else { "no" }.to_owned())
         }
         _ => return None,
+    })
+}
+
+/// The rules that Jam has for a field, for an error.
+pub(super) fn accepted(field: &str) -> Option<&'static str> {
+    Some(match find(field)?.1 {
+        Kind::Text => {
+            "is, isNot, contains, notContains, startsWith or endsWith, with a text that has no wildcard"
+        }
+        Kind::Number => "is, isNot, gt, lt or inTheRange, with whole numbers",
+        Kind::Date => {
+            "before, after or inTheRange with dates such as 2026-01-31, and inTheLast or notInTheLast with whole days"
+        }
+        Kind::Flag => "is or isNot, with true or false",
     })
 }
 
@@ -113,10 +130,10 @@ fn range(value: &Value) -> Option<&[Value; 2]> {
 }
 
 /// Only with the year first, since 01/02/2024 has two meanings.
-fn date(value: &Value) -> Option<String> {
+fn date(value: &Value) -> Option<NaiveDate> {
     let dashed = value.as_str()?.trim().replace(['/', '.'], "-");
     let date = NaiveDate::parse_from_str(&dashed, "%Y-%m-%d").ok()?;
-    (1000..=9999).contains(&date.year()).then(|| date.to_string())
+    (1000..=9999).contains(&date.year()).then_some(date)
 }
 
 /// The forms of Go's `ParseBool`.

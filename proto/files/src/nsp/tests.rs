@@ -36,6 +36,10 @@ fn each_operator_becomes_the_rule_that_means_the_same() {
         (r#"{"gt": {"playCount": -1}}"#, "plays over -1"),
         (r#"{"lt": {"bpm": 90}}"#, "tempo under 90"),
         (r#"{"inTheRange": {"year": [1981, 1990]}}"#, "all(year at-least 1981, year at-most 1990)"),
+        (
+            r#"{"inTheRange": {"dateAdded": ["2026-12-01", "2026-12-31"]}}"#,
+            "all(added since 2026-12-01, added before 2027-01-01)",
+        ),
         (r#"{"after": {"lastPlayed": "2021-10-01"}}"#, "played since 2021-10-01"),
         (r#"{"inTheLast": {"dateAdded": "30"}}"#, "added within 30"),
         (r#"{"notInTheLast": {"lastPlayed": 30}}"#, "played not-within 30"),
@@ -123,7 +127,10 @@ fn a_file_is_read_as_people_save_it() {
 #[test]
 fn a_broken_file_is_refused_with_its_cause() {
     let both = r#"{"all": [{"is": {"year": 1}}], "any": []}"#;
-    for text in ["[]", "{}", r#"{"all": []}"#, both] {
+    assert_eq!(parse(both), Err(NspError::TwoGroups));
+    let error = parse(r#"{"all": [{"gt": {"duration": 39.5}}]}"#).expect_err("it has a fraction");
+    assert!(error.to_string().contains("whole numbers"), "{error}");
+    for text in ["[]", "{}", r#"{"all": []}"#] {
         assert_eq!(parse(text), Err(NspError::NoRules), "{text}");
     }
     let error = parse("/* one\rtwo */\r\n{\n\"all\" []}").expect_err("it lacks a colon");

@@ -61,9 +61,6 @@ pub(super) fn expect_not_smart(list: &Playlist) -> Result<&Playlist, Rejection> 
     if list.rules.is_none() {
         return Ok(list);
     }
-    let message = format!(
-        "a smart playlist gets its songs from its rules, and has no editors; change the rules, or copy it with `jam playlist create NAME {}`",
-        list.id
-    );
+    let message = "a smart playlist gets its songs from its rules, and has no editors; change the rules in Jam, or add its songs to an ordinary playlist";
     Err(Rejection::other(ErrorCode::Forbidden, message))
 }
