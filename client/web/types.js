@@ -47,6 +47,7 @@
  * @property {import('./api.js').Person | null} owner
  * @property {boolean} personal
  * @property {boolean} playing
+ * @property {string | null} [live] The name of the live sound for which `current` waits.
  * @property {import('./api.js').Entry | null} current
  */
 

@@ -120,7 +120,12 @@ impl Kind {
     pub fn default_delay_ms(self, listeners: &[wire::Listener]) -> u32 {
         match self {
             Self::Station => 8_000,
-            _ if listeners.iter().any(|listener| listener.is_page) => 5_000,
+            _ if listeners
+                .iter()
+                .any(|listener| listener.is_page && listener.state != "remote") =>
+            {
+                5_000
+            }
             _ => 2_500,
         }
     }

@@ -58,6 +58,7 @@ pub(super) async fn add(
             && let Some(station) = found.first()
             && (stations::is_named(station, words) || full_match.is_none())
         {
+            let station = stations::choose(&found, words)?;
             return tune_in(options, target, station, args, output).boxed_local().await;
         }
     }

@@ -10,7 +10,8 @@ use std::time::Duration;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::live::chunk::number_at;
-use jam_proto::live::{Change, Kind};
+use jam_proto::live::{Change, Kind, NAME_BYTES_MAX};
+use jam_proto::room::Sounding;
 use jam_proto::wire::v1::live_chunks_client::LiveChunksClient;
 use jam_proto::wire::v1::live_client::LiveClient;
 use jam_proto::wire::v1::{EndLiveRequest, FetchChunksRequest, StartLiveRequest};
@@ -52,6 +53,15 @@ pub(super) async fn run(options: &Options, args: &LiveArgs, output: Output) -> R
     }
 }
 
+impl View {
+    /// The current song, for a command that means what is heard. The song that waits for live sound is not that.
+    pub(super) fn heard_song(&self) -> Result<Sounding, Failure> {
+        let Some(live) = self.room.current_live() else { return Ok(self.current()) };
+        let why = format!("{} is live sound, not a song; name a song", text::clean(&live.name));
+        Err(Failure::refused(ErrorCode::EntryUnknown, why))
+    }
+}
+
 struct LiveCommand<'a> {
     options: &'a Options,
     args: &'a LiveArgs,
@@ -78,7 +88,7 @@ impl LiveCommand<'_> {
         let delay_ms = self.delay_ms(Kind::Station, &view);
         let nodes = self.target.cluster.directory();
         let mut room = FollowedRoom::open(&self.target, nodes, self.options.deadline).await?;
-        let stream = self.start(Kind::Station, url, delay_ms).await?;
+        let stream = self.start(Kind::Station, String::new(), url, delay_ms).await?;
 
         let mut problem = "the station has sent no sound yet".to_owned();
         let first_chunk = timeout(STATION_TIMEOUT, self.first_chunk(stream, &view, &mut problem));
@@ -89,8 +99,13 @@ impl LiveCommand<'_> {
         if !has_sound {
             self.output.warn(&format!("{}; the cluster tries for a minute", text::clean(&problem)));
         }
-        let done = "started the station; `jam live --stop` or `jam skip` ends it";
-        self.show_start(stream, Kind::Station, delay_ms, done);
+        // The station has started, whether or not its name can be had.
+        let after = View::of(&mut self.target).await.ok();
+        let live =
+            after.as_ref().and_then(|view| view.room.live()).filter(|it| it.stream == stream);
+        let name = live.map_or_else(|| "the station".to_owned(), |it| text::clean(&it.name));
+        let done = format!("started {name}; `jam live --stop` or `jam skip` ends it");
+        self.show_start(stream, Kind::Station, delay_ms, &done);
         Ok(())
     }
 
@@ -129,7 +144,7 @@ impl LiveCommand<'_> {
         let mut source = Source::open(wanted, &sender).await?;
         let mut signals = EndSignals::listen()
             .map_err(|error| Failure::local("can't listen for signals", error))?;
-        let stream = self.start(kind, String::new(), delay_ms).await?;
+        let stream = self.start(kind, default_name(wanted), String::new(), delay_ms).await?;
         let secs = f64::from(delay_ms) / 1000.0;
         let done = format!("sending live sound with a delay of {secs} s; Ctrl-C ends it");
         self.show_start(stream, kind, delay_ms, &done);
@@ -158,11 +173,17 @@ impl LiveCommand<'_> {
     }
 
     /// Each run has a new request id: the stream of an earlier run whose outcome was unknown has lost its sender.
-    async fn start(&mut self, kind: Kind, url: String, delay_ms: u32) -> Result<EntryId, Failure> {
+    async fn start(
+        &mut self,
+        kind: Kind,
+        default_name: String,
+        url: String,
+        delay_ms: u32,
+    ) -> Result<EntryId, Failure> {
         let asked = StartLiveRequest {
             room: self.target.room.to_string(),
             kind: kind.as_str().to_owned(),
-            name: self.args.name.clone().unwrap_or_default(),
+            name: self.args.name.clone().unwrap_or(default_name),
             url,
             delay_ms,
             user: self.options.user()?,
@@ -219,6 +240,18 @@ impl LiveCommand<'_> {
         self.output.show_last(|| object, || done.to_owned());
         Ok(())
     }
+}
+
+/// That of the device or the file. If it is empty, the node chooses one.
+fn default_name(source: &LiveSource) -> String {
+    let name = match source {
+        LiveSource::Capture(device) if device != "default" => text::clean(device),
+        LiveSource::Path(path, _) if path.is_file() => {
+            text::clean(&path.file_stem().unwrap_or_default().to_string_lossy())
+        }
+        _ => String::new(),
+    };
+    if name.len() > NAME_BYTES_MAX { String::new() } else { name }
 }
 
 fn request_id() -> String {

@@ -66,7 +66,7 @@ async fn seed(catalog: &mut Catalog, words: &[String], output: Output) -> Result
 
 /// Its id.
 async fn current_song(options: &Options) -> Result<String, Failure> {
-    let entry = View::of(&mut Target::find(options, None).await?).await?.current().entry;
+    let entry = View::of(&mut Target::find(options, None).await?).await?.heard_song()?.entry;
     let silent = "nothing is playing; name a song, as in `jam similar blue monday`";
     let entry = entry.ok_or_else(|| Failure::refused(ErrorCode::EntryUnknown, silent))?;
     Ok(Selection::Track(entry.track).to_string())

@@ -25,6 +25,8 @@ use crate::print::text;
 
 /// In base64, so much fits into one request.
 const FILE_BYTES_MAX: usize = 45 << 10;
+/// Of the stations that match ambiguous words.
+const CHOICES_MAX: usize = 5;
 
 pub(super) async fn run(
     options: &Options,
@@ -73,19 +75,39 @@ pub(super) async fn matching(
     Ok(asking.await?.stations)
 }
 
-/// The station with this id or name, or else the best match.
+/// The station with this id or name, or else the only match.
 pub(super) async fn best(
     options: &Options,
     cluster: &mut ClusterConnection,
     words: &str,
 ) -> Result<wire::Station, Failure> {
-    let all = matching(options, cluster, "").await?;
-    match all.into_iter().find(|station| is_named(station, words)) {
-        Some(station) => Ok(station),
-        None if is_id(words) || words.trim().is_empty() => Err(unknown(words)),
-        None => {
-            let found = matching(options, cluster, words).await?;
-            found.into_iter().next().ok_or_else(|| unknown(words))
+    let mut found = matching(options, cluster, "").await?;
+    found.retain(|station| is_named(station, words));
+    if found.is_empty() && !is_id(words) && !words.trim().is_empty() {
+        found = matching(options, cluster, words).await?;
+    }
+    choose(&found, words).cloned()
+}
+
+/// The one of `found` that `words` name, or else the only one. A station replaces what a room hears, so this takes no guess.
+pub(super) fn choose<'a>(
+    found: &'a [wire::Station],
+    words: &str,
+) -> Result<&'a wire::Station, Failure> {
+    let mut meant = Vec::from_iter(found.iter().filter(|station| is_named(station, words)));
+    if meant.is_empty() {
+        meant.extend(found);
+    }
+    match meant[..] {
+        [] => Err(unknown(words)),
+        [only] => Ok(only),
+        _ => {
+            let choices =
+                Vec::from_iter(meant.iter().copied().take(CHOICES_MAX).map(label)).join(", ");
+            let count = meant.len();
+            Err(Failure::Usage(format!(
+                "{count} stations match; give a whole name or an id, such as {choices}"
+            )))
         }
     }
 }
@@ -114,7 +136,7 @@ pub(super) async fn play(
         || json!({"id": station.id, "name": station.name, "stream": stream}),
         || format!("tuning in to {}", text::clean(&station.name)),
     );
-    output.remark("`jam status` shows whether it plays, and `jam skip` returns to the queue");
+    output.remark("`jam skip` returns to the queue");
     Ok(())
 }
 
@@ -273,6 +295,15 @@ fn without_password(url: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_whole_name_chooses_among_several_stations() {
+        let found = ["Jazz Two", "Jazz"]
+            .map(|name| wire::Station { name: name.into(), ..Default::default() });
+        assert_eq!(choose(&found, "jazz").ok(), Some(&found[1]));
+        assert_eq!(choose(&found[..1], "jaz").ok(), Some(&found[0]));
+        assert!(choose(&found, "jaz").is_err());
+    }
 
     #[test]
     fn a_list_shows_no_password() {

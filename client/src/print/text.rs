@@ -262,6 +262,8 @@ pub fn silence(playing: bool, current: bool, stopped: Option<&LastAction>) -> Op
         (false, _, Some(LastAction { what: Action::PausedNobodyListening, .. })) => {
             Some("paused by the cluster, since nobody was listening".to_owned())
         }
+        // Live sound has ended by itself in a room that was paused before it.
+        (false, _, Some(by)) if by.by.name().is_empty() => Some("paused".to_owned()),
         (false, _, Some(by)) => Some(format!("paused by {}", clean(&by.by))),
         (false, false, None) => {
             Some("nothing is queued and nobody has pressed play yet".to_owned())

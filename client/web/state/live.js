@@ -55,5 +55,5 @@ export function upgradeAdvice() {
   const names = [...new Set(outdated.map(({ user }) => user))];
   if (names.length === 0) return '';
   const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
-  return `${names.slice(0, NAMES_MAX).join(', ')}${more} must upgrade Jam, or reload this page, to hear live sound.`;
+  return `${names.slice(0, NAMES_MAX).join(', ')}${more} can’t hear live sound until they upgrade Jam or reload their page.`;
 }

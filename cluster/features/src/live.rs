@@ -7,23 +7,30 @@ pub mod watchdog;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
+use jam_fetch::{Fetcher, address};
 use jam_people::Requester;
+use jam_proto::author::User;
+use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
-use jam_proto::live::{Kind, NAME_BYTES_MAX};
+use jam_proto::live::Kind;
 use jam_proto::wire::log::v1::change_live::Kind as Change;
-use jam_proto::wire::log::v1::{ChangeLive, StartLive, library_change};
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{Caller, ChangeLive, StartLive, library_change};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::live_server::Live;
-use tonic::{Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
 
 use self::relay::Relay;
 use crate::library::changes::{Changes, operation};
+use crate::library::fetching::refusal;
+use crate::library::stations::probe;
 
 type Reply<T> = Result<Response<T>, Status>;
 
 pub struct LiveService {
     pub changes: Changes,
+    pub fetcher: Fetcher,
     pub relay: Arc<Relay>,
 }
 
@@ -31,7 +38,7 @@ pub struct LiveService {
 impl Live for LiveService {
     async fn start(&self, request: Request<wire::StartLiveRequest>) -> Reply<wire::StartLiveReply> {
         let who = Requester::of(request.extensions());
-        let stream = start(&self.changes, &who, request.into_inner()).await?;
+        let stream = start(&self.changes, &self.fetcher, &who, request.into_inner()).await?;
         Ok(Response::new(wire::StartLiveReply { stream }))
     }
 
@@ -39,7 +46,8 @@ impl Live for LiveService {
         let who = Requester::of(request.extensions());
         let wire::EndLiveRequest { room, stream, user, request } = request.into_inner();
         let change = ChangeLive { room, stream, kind: Some(Change::End(true)) };
-        let ended = commit(&self.changes, &who, &user, request, change).await? > 0;
+        let caller = caller(&self.changes, &who, &user, request).await?;
+        let ended = self.changes.commit(live_operation(caller, change)).await?.value > 0;
         Ok(Response::new(wire::EndLiveReply { ended }))
     }
 
@@ -54,42 +62,58 @@ impl Live for LiveService {
     }
 }
 
-/// Starts live sound for a caller, and returns its stream.
-pub async fn start(
+/// Starts live sound for a caller, and returns its stream. A station is tried first, so one that can't be played changes nothing.
+async fn start(
     changes: &Changes,
+    fetcher: &Fetcher,
     who: &Requester,
     asked: wire::StartLiveRequest,
 ) -> Result<u64, ApiError> {
     let wire::StartLiveRequest { room, kind, name, url, delay_ms, user, request } = asked;
-    let name = if name.trim().is_empty() { default_name(&url).to_owned() } else { name };
+    let is_named = !name.trim().is_empty();
+    let name = if is_named { name } else { "Live sound".to_owned() };
     // The log refuses an unknown kind.
-    let delay_ms = match (delay_ms, Kind::parse(&kind)) {
+    let known_kind = Kind::parse(&kind);
+    let delay_ms = match (delay_ms, known_kind) {
         (0, Some(kind)) => kind.default_delay_ms(&[]),
         _ => delay_ms,
     };
-    let start = Change::Start(StartLive { kind, name, url, delay_ms });
-    commit(changes, who, &user, request, ChangeLive { room, stream: 0, kind: Some(start) }).await
-}
-
-/// The host of a station. Every member sees the name, and the rest of a URL may hold a password.
-fn default_name(url: &str) -> &str {
-    let rest = url.split_once("://").map_or("", |(_, rest)| rest);
-    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    // A password with a `/` that was not escaped would pass for the host.
-    let is_ambiguous = rest[authority.len()..].contains('@');
-    match authority.rsplit('@').next() {
-        Some(host) if !is_ambiguous && (1..=NAME_BYTES_MAX).contains(&host.len()) => host,
-        _ => "Live sound",
+    let mut start = StartLive { kind, name, url, delay_ms };
+    let caller = caller(changes, who, &user, request).await?;
+    let starting = |start: StartLive| {
+        let change = ChangeLive { room: room.clone(), stream: 0, kind: Some(Change::Start(start)) };
+        live_operation(caller.clone(), change)
+    };
+    let state = changes.current().await?;
+    if known_kind == Some(Kind::Station) && state.answer_to(&caller).is_none() {
+        let user = User::new(who.person(), &user);
+        let saved = state.stations_of(&user).to_vec();
+        // Only somebody who may start the station makes this node fetch it.
+        let tried = starting(start.clone());
+        let trying = changes.clone();
+        changes.compute(move || trying.try_out(state, tried)).await??;
+        let url = address::parse(&start.url).map_err(refusal)?;
+        let announced = probe::name(fetcher, &url).await.map_err(|why| unplayable(&why))?;
+        if !is_named {
+            let own = saved.into_iter().find(|station| station.url == url.as_str());
+            start.name = own.map_or_else(|| probe::name_or_host(&announced, &url), |it| it.name);
+        }
     }
+    Ok(changes.commit(starting(start)).await?.value)
 }
 
-async fn commit(
+fn unplayable(why: &str) -> ApiError {
+    let message = format!("the station can't be played: {why}");
+    ApiError::Relayed { grpc: Code::FailedPrecondition, code: ErrorCode::FetchFailed, message }
+}
+
+/// Counts the request against the caller's limit, and checks that the cluster knows live sound.
+async fn caller(
     changes: &Changes,
     who: &Requester,
     user: &str,
     mut request: String,
-    change: ChangeLive,
-) -> Result<u64, ApiError> {
+) -> Result<Caller, ApiError> {
     // This node may itself repeat the proposal.
     if request.is_empty() {
         request = hex::encode(rand::random::<[u8; 16]>());
@@ -100,23 +124,9 @@ async fn commit(
     if in_force < needed {
         return Err(ApiError::LevelNeeded { command: "live", needed, in_force });
     }
-    let op = operation(Some(caller), library_change::Kind::ChangeLive(change));
-    Ok(changes.commit(op).await?.value)
+    Ok(caller)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_default_name_has_no_secret_of_the_url() {
-        for (url, name) in [
-            ("https://radio.example:8000/jazz?key=secret", "radio.example:8000"),
-            ("http://ann:secret@radio.example/", "radio.example"),
-            ("http://ann:sec/ret@radio.example/", "Live sound"),
-            ("", "Live sound"),
-        ] {
-            assert_eq!(default_name(url), name);
-        }
-    }
+fn live_operation(caller: Caller, change: ChangeLive) -> Op {
+    operation(Some(caller), library_change::Kind::ChangeLive(change))
 }

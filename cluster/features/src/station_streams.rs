@@ -3,9 +3,6 @@
 //! The stations follow from the replicated state, and chunks lie on an absolute grid. So a new leader takes over by starting them
 //! again, and a station that is held or over is disconnected by dropping its task.
 
-mod connect;
-mod receive;
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,11 +17,14 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::library::changes::Changes;
+use crate::library::stations::connect::{Problem, connect};
+use crate::library::stations::receive::receive;
 use crate::live::relay::Relay;
-use connect::{Problem, connect};
-use receive::receive;
+use crate::live::watchdog::RECONNECTING;
 
 const INTERVAL: Duration = Duration::from_millis(500);
+/// A dead mirror should not hold up the next one for long.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(500);
 /// A connection that has lasted this long also resets the pause.
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(8);
@@ -93,7 +93,7 @@ impl Fetching {
         let mut pause = RETRY_PAUSE_MIN;
         loop {
             let began = Instant::now();
-            let problem = match connect(&self.fetcher, &station.url).await {
+            let problem = match connect(&self.fetcher, &station.url, ANSWER_TIMEOUT).await {
                 Ok(stream) => receive(stream, sender).await,
                 Err(problem) => problem,
             };
@@ -107,7 +107,10 @@ impl Fetching {
                 Problem::Lasting(why) if sender.written_frames() == 0 => return why,
                 Problem::Lasting(why) | Problem::Passing(why) => {
                     tracing::debug!(stream = station.stream.0, why, "reconnecting to a station");
-                    self.relay.report(&station.room, station.stream, &why);
+                    // The advice after the cause is for somebody who has just typed the address.
+                    let cause = why.split(';').next().unwrap_or_default();
+                    let problem = format!("{cause}{RECONNECTING}");
+                    self.relay.report(&station.room, station.stream, &problem);
                 }
             }
             if began.elapsed() > RETRY_PAUSE_MAX {

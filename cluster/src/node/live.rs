@@ -24,7 +24,9 @@ impl Parts {
     ) -> Arc<Relay> {
         let relay = Arc::new(Relay::new(changes.clone()));
         tasks.spawn(self.leader(&changes.group).repeat(Watchdog::new(relay.clone())));
-        let service = Arc::new(LiveService { changes: changes.clone(), relay: relay.clone() });
+        let fetcher = self.fetcher.clone();
+        let service =
+            Arc::new(LiveService { changes: changes.clone(), fetcher, relay: relay.clone() });
         routes.add_live(&service, REQUEST_BYTES_MAX);
         let chunks = ChunksService(relay.clone());
         let for_clients = LiveChunksServer::new(chunks.clone());

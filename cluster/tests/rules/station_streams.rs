@@ -13,7 +13,7 @@ use jam_proto::live::chunk::number_at;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::live_chunks_client::LiveChunksClient;
 use jam_proto::wire::v1::live_client::LiveClient;
-use jam_proto::wire::v1::{FetchChunksRequest, StartLiveRequest, StatusRequest};
+use jam_proto::wire::v1::{FetchChunksRequest, ShowLiveRequest, StartLiveRequest, StatusRequest};
 use jam_world::Stream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
@@ -86,7 +86,18 @@ async fn answer(mut connection: Stream, served: Arc<watch::Sender<Served>>) -> i
             served.send_modify(|served| served.open -= 1);
             return streamed;
         }
-        "/mirrors" => format!("[playlist]\nFile1={}\nFile2={}\n", url("/gone"), url("/stream")),
+        "/mirrors" => format!(
+            "[playlist]\nFile1={}\nFile2={}\nTitle2=Mirror FM\n",
+            url("/gone"),
+            url("/stream")
+        ),
+        "/page" => {
+            let page = b"HTTP/1.0 200 OK\r\ncontent-type: text/html\r\n\r\n<!doctype html>";
+            return connection.write_all(page).await;
+        }
+        "/file" => {
+            return connection.write_all(b"HTTP/1.0 200 OK\r\ncontent-length: 3\r\n\r\nID3").await;
+        }
         "/loop" => url("/loop"),
         // The node's own port, which the operator has not allowed.
         "/inside" => format!("http://{}/readyz\n", address(1)),
@@ -110,15 +121,19 @@ async fn stream(mut connection: Stream, served: &watch::Sender<Served>) -> io::R
     Ok(())
 }
 
-async fn start(cluster: &Cluster, room: &RoomCode, path: &str) -> u64 {
-    let asked = StartLiveRequest {
+fn start_request(room: &RoomCode, path: &str) -> StartLiveRequest {
+    StartLiveRequest {
         room: room.to_string(),
         kind: "station".to_owned(),
         url: url(path),
         user: "user 1".to_owned(),
         request: hex::encode(path),
         ..StartLiveRequest::default()
-    };
+    }
+}
+
+async fn start(cluster: &Cluster, room: &RoomCode, path: &str) -> u64 {
+    let asked = start_request(room, path);
     let node = LiveClient::new(cluster.channel(1));
     settled(async || node.clone().start(asked.clone()).await).await.expect("a stream").stream
 }
@@ -174,26 +189,34 @@ async fn a_station_outlasts_its_connection_and_its_node_and_is_left_while_nobody
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_address_without_a_stream_ends_the_live_sound_and_says_why() {
+async fn an_address_without_a_stream_is_refused_and_leaves_the_room_alone() {
     let allowed = format!("--allow-fetch={}", address(CLIENT));
     let cluster = Cluster::start(1, &[allowed.as_str()]).await;
     let station = Station::start(&cluster).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
+    let stream = start(&cluster, &room, "/mirrors").await;
+    let asked = StatusRequest { room: room.to_string() };
+    let status = settled(async || cluster.rooms(1).status(asked.clone()).await).await;
+    let live = status.expect("a status").room.expect("the room").live.expect("live sound");
+    assert_eq!(live.name, "Mirror FM");
+    // A paused station makes no requests of its own.
+    session.surely(&cluster, &room, Command::Pause { entry: None }).await;
+    sleep(Duration::from_secs(2)).await;
+    let mut node = LiveClient::new(cluster.channel(1));
     for (path, why, requests) in [
+        ("/page", "it is a web page", 1),
+        ("/file", "`jam add URL`", 1),
         ("/gone", "HTTP status 404", 1),
         ("/inside", "--allow-fetch 127.0.0.1:7701", 1),
         ("/loop", "its list leads to no stream", 8),
     ] {
         let before = station.served().requests;
-        let stream = start(&cluster, &room, path).await;
-        let asked = FetchChunksRequest { room: room.to_string(), stream, ..Default::default() };
-        wait("the end", async || {
-            let fetched = LiveChunksClient::new(cluster.channel(1)).fetch(asked.clone()).await;
-            (ErrorCode::of(&fetched.err()?)? == ErrorCode::NotCurrent).then_some(())
-        })
-        .await;
-        assert!(cluster.log().contains(why), "{path}");
+        let refusal = node.start(start_request(&room, path)).await.expect_err(path);
+        assert_eq!(ErrorCode::of(&refusal), Some(ErrorCode::FetchFailed), "{refusal}");
+        assert!(refusal.message().contains(why), "{refusal}");
+        let shown = node.show(ShowLiveRequest { room: room.to_string() }).await;
+        assert_eq!(shown.expect("an answer").into_inner().stream, stream, "{path}");
         assert_eq!(station.served().requests - before, requests, "{path}");
     }
 }

@@ -54,6 +54,7 @@ pub async fn rooms(
                 "owner": room.owner().map(Person::from),
                 "personal": room.settings().is_on(Switch::Personal),
                 "playing": room.is_sounding() && (current.is_some() || room.live().is_some()),
+                "live": room.current_live().map(|live| &live.name),
                 "current": current.map(|entry| EntryView::of(shard, room, &entry)),
             })
         });

@@ -47,9 +47,10 @@ impl Room {
     /// Whether a command acts on the live sound rather than on the queue.
     pub(crate) fn is_about_live(&self, command: &Command) -> bool {
         match *command {
-            Command::Play { .. } | Command::Pause { .. } | Command::Vote { .. } => {
-                self.current_live().is_some()
-            }
+            Command::Play { .. }
+            | Command::Pause { .. }
+            | Command::Vote { .. }
+            | Command::Back { .. } => self.current_live().is_some(),
             Command::Skip { entry } | Command::Seek { entry, .. } => {
                 self.live().is_some_and(|live| live.stream == entry)
             }
@@ -79,6 +80,10 @@ impl Room {
                 Ok(self.validate_vote(level, entry, by, present))
             }
             Command::Vote { .. } => Err(Rejection::NotCurrent { current: Some(live.stream) }),
+            Command::Back { .. } => {
+                let message = "live sound has no previous song; skip it to return to the queue";
+                Err(Rejection::other(ErrorCode::Invalid, message))
+            }
             _ => {
                 let message = "live sound has no positions; skip it to return to the queue";
                 Err(Rejection::other(ErrorCode::Invalid, message))

@@ -76,6 +76,9 @@ impl LiveArgs {
         match scheme.as_deref() {
             None if source == "-" => Ok(LiveAction::Send(LiveSource::Stdin(self.format()?))),
             None => Ok(LiveAction::Send(LiveSource::Path(source.into(), self.format()?))),
+            Some("http" | "https") if self.format()?.is_some() => {
+                Err(usage("--format is for raw samples; leave it out for a station"))
+            }
             Some("http" | "https") => Ok(LiveAction::Station(source.to_owned())),
             Some(_) => Err(usage(
                 "nodes fetch only http:// and https://; use `ffmpeg -i URL -ac 2 -f wav - | jam live -`",
@@ -141,6 +144,7 @@ mod tests {
             "- --delay 0.5",
             "- --format 44100",
             "rtsp://radio.example",
+            "http://radio.example --format 44100:16:2",
             "--stop --input usb",
         ] {
             assert_eq!(read(words), None, "{words}");

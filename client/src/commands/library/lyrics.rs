@@ -21,7 +21,7 @@ pub(super) async fn show(
 ) -> Result<(), Failure> {
     let (mut catalog, song, position) = if words.is_empty() {
         let mut target = Target::find(options, None).await?;
-        let sounding = View::of(&mut target).await?.current();
+        let sounding = View::of(&mut target).await?.heard_song()?;
         let silent = "nothing is playing; name a song, as in `jam lyrics blue monday`";
         let entry =
             sounding.entry.ok_or_else(|| Failure::refused(ErrorCode::EntryUnknown, silent))?;

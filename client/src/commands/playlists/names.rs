@@ -128,7 +128,8 @@ impl Service<'_> {
     }
 
     pub(super) async fn current_song(&mut self) -> Result<Row, Failure> {
-        let entry = View::of(&mut Target::find(self.options, None).await?).await?.current().entry;
+        let entry =
+            View::of(&mut Target::find(self.options, None).await?).await?.heard_song()?.entry;
         let entry = entry.ok_or_else(|| {
             Failure::refused(ErrorCode::NoSongs, "the room has no current song; name one")
         })?;

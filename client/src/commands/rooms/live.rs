@@ -80,13 +80,13 @@ pub(super) fn current_lines(view: &View, details: &LiveDetails) -> Option<String
     if let Some(why) = &shown.silence {
         out += &format!("  silent: {why}\n");
     }
-    if let Some(advice) = upgrade_advice(&view.reply.listeners) {
-        out += &format!("! {advice}\n");
-    }
     let waiting = view.current();
     if let Some(entry) = &waiting.entry {
         let at = text::clock(waiting.position);
         out += &format!("  after the live sound: {}, from {at}\n", text::entry_song(entry));
+    }
+    if let Some(advice) = upgrade_advice(&view.reply.listeners) {
+        out += &format!("! {advice}\n");
     }
     Some(out)
 }

@@ -80,5 +80,6 @@ mod tests {
         };
         assert_eq!(look(PlayerState::Playing), "playing Radio One");
         assert_eq!(look(PlayerState::Starved), "waiting for the live sound");
+        assert_eq!(look(PlayerState::Paused), "");
     }
 }

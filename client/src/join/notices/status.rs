@@ -67,6 +67,10 @@ impl Notices {
         let words = match state {
             PlayerState::Joining => return None,
             PlayerState::Paused if self.omits_pause => return None,
+            // The player pauses for a moment before live sound begins.
+            PlayerState::Paused if !self.json && live.is_some_and(|it| it.hold.is_none()) => {
+                return None;
+            }
             _ if is_live && live_name.is_none() => return None,
             PlayerState::Starved if is_live => WAITING.to_owned(),
             PlayerState::Playing => format!("playing {song_text}"),

@@ -150,12 +150,12 @@ function resumeTile(code, entry) {
 }
 
 /** @param {RoomSummary} room */
-const roomTile = ({ room, name, owner, playing, current }) =>
+const roomTile = ({ room, name, owner, playing, live, current }) =>
   link(
     `/j/${room}`,
     'tile',
-    cover(current ? asRow(current) : { type: 'room', id: '', title: name }),
-    lines(name, owner?.name, current?.title),
+    cover(current && !live ? asRow(current) : { type: 'room', id: '', title: name }),
+    lines(name, owner?.name, live ?? current?.title),
     playing && h('span', 'badge', 'Live'),
   );
 

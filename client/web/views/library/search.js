@@ -176,7 +176,7 @@ async function results(words, type, signal, again) {
         (seen.length === 0 &&
           !stations &&
           empty('search', `Nothing found for “${words}”`, 'Try fewer or other words.', wish(words), onward())) ||
-        (seen.every((row) => row.close) && h('div', 'actions', wish(words)))
+        (!stations && seen.every((row) => row.close) && h('div', 'actions', wish(words)))
       );
     });
   return { list, parts: [stations, list?.element, rest] };

@@ -40,7 +40,8 @@ export function openSwitcher() {
 
 /** @param {string} name @param {string} about @param {RoomSummary | undefined} room @param {boolean} isCurrent @param {() => unknown} onclick */
 function row(name, about, room, isCurrent, onclick) {
-  const song = (isCurrent && decks.local?.song) || (room?.current && asRow(room.current));
+  const liveRow = room?.live ? { type: 'live', id: '', title: room.live } : null;
+  const song = (isCurrent && decks.local?.song) || liveRow || (room?.current && asRow(room.current));
   const parts = [
     cover(song ?? { type: 'room', id: '', title: name }),
     lines(name, about, song?.title),

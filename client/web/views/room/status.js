@@ -45,7 +45,7 @@ export function activity() {
   const parts = [];
   if (visit.hasSound && !visit.isPlaying) {
     const owner = state.members.find(({ role }) => role === 'owner')?.person.name ?? 'a DJ';
-    if (stopped?.what === 'paused') parts.push(`Paused by ${visit.nameOf(stopped.by)}`);
+    if (stopped?.what === 'paused') parts.push(stopped.by.name ? `Paused by ${visit.nameOf(stopped.by)}` : 'Paused');
     else parts.push(visit.may('pause') ? 'Press play to start the music' : `Waiting for ${owner} to press play`);
   }
   if (votes.by.length > 0) {

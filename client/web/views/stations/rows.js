@@ -3,6 +3,7 @@
 import { hooks, offline, rpc } from '../../state/app.js';
 import { ensureRoom } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
+import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { h, iconButton, lines } from '../../ui/dom.js';
 import { ask, field } from '../../ui/forms.js';
@@ -46,8 +47,27 @@ async function play({ id, name, url }) {
   if (!offline.isOn) hooks.add?.({ type: 'station', id, title: name }, { when: 'now' });
   sound.listenIfAlone();
   const room = await ensureRoom();
-  const { stream } = await rpc('Live/Start', { room: room.code, kind: 'station', name, url });
-  toast(`Tuning in to ${name}`, () => rpc('Live/End', { room: room.code, stream }));
+  // The node tries the station first, which may take seconds.
+  toast(`Tuning in to ${name}`);
+  const before = visit.state?.live;
+  const previous = before?.kind === 'station' ? await savedAs(before.name) : undefined;
+  const { stream } = await start(room.code, { name, url });
+  const undo = () =>
+    previous && visit.state?.live?.stream === stream
+      ? start(room.code, previous)
+      : rpc('Live/End', { room: room.code, stream });
+  // A pipe, or somebody else's station, can't be brought back.
+  toast(`Tuning in to ${name}`, before && !previous ? undefined : undo);
+}
+
+/** @param {string} room @param {{name: string, url: string}} station */
+const start = (room, { name, url }) => rpc('Live/Start', { room, kind: 'station', name, url });
+
+/** Rooms know a station only by its name. @param {string} name */
+async function savedAs(name) {
+  const { stations } = await rpc('Stations/List', { words: name });
+  const named = stations.filter((station) => station.name === name);
+  return named.length === 1 ? named[0] : undefined;
 }
 
 /** @param {Station} station @param {() => unknown} again */

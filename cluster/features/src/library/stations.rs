@@ -1,6 +1,8 @@
 //! The `Stations` service: the radio stations that an account has saved.
 
-mod probe;
+pub(crate) mod connect;
+pub(crate) mod probe;
+pub(crate) mod receive;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -9,7 +11,7 @@ use jam_fetch::{Fetcher, Url, address};
 use jam_people::Requester;
 use jam_proto::author::User;
 use jam_proto::level::FeatureLevel;
-use jam_proto::live::{NAME_BYTES_MAX, URL_BYTES_MAX};
+use jam_proto::live::URL_BYTES_MAX;
 use jam_proto::wire::log::v1::change_stations::Kind;
 use jam_proto::wire::log::v1::{
     Caller, ChangeStations, NewStations, SavedStation, StationEdit, library_change,
@@ -142,12 +144,10 @@ impl StationService {
         Ok(self.changes.commit(operation(Some(caller), change)).await?.value)
     }
 
-    /// `name` is the station's own, and may be long or empty. Rooms see the name, so only the host can stand in for it.
+    /// `name` is the station's own, and may be long or empty.
     fn new_station(&self, url: &Url, name: &str) -> SavedStation {
-        let name = if name.is_empty() { url.host_str().unwrap_or_default() } else { name };
-        let end = (0..=NAME_BYTES_MAX).rev().find(|end| name.is_char_boundary(*end));
         SavedStation {
-            name: name[..end.unwrap_or_default()].to_owned(),
+            name: probe::name_or_host(name, url),
             url: url.to_string(),
             added_unix: self.changes.people.now_unix(),
             ..SavedStation::default()
@@ -159,7 +159,7 @@ impl StationService {
 fn matching(saved: &[SavedStation], words: &str) -> Vec<wire::Station> {
     if words.trim().is_empty() {
         let mut all = Vec::from_iter(saved.iter().map(to_wire));
-        all.sort_by_cached_key(|station| jam_search::fold(&station.name));
+        all.sort_by_cached_key(|station| sort_key(&station.name));
         return all;
     }
     let mut index = Index::default();
@@ -169,6 +169,17 @@ fn matching(saved: &[SavedStation], words: &str) -> Vec<wire::Station> {
     }
     let hits = index.search(&Query::new(words), &[Some(0)], saved.len()).hits;
     hits.iter().map(|hit| to_wire(&saved[hit.id.key as usize])).collect()
+}
+
+/// It puts 2 before 10.
+fn sort_key(name: &str) -> String {
+    let letters = Vec::from_iter(jam_search::fold(name).chars());
+    let runs = letters.chunk_by(|left, right| left.is_ascii_digit() && right.is_ascii_digit());
+    let padded = |run: &[char]| {
+        let text = String::from_iter(run);
+        if run[0].is_ascii_digit() { format!("{text:0>10}") } else { text }
+    };
+    runs.map(padded).collect()
 }
 
 fn to_wire(station: &SavedStation) -> wire::Station {

@@ -22,6 +22,9 @@ const STATION_TIMEOUT: Duration = Duration::from_secs(60);
 /// After a longer break between two rounds, this node was not leading or not running, and may have missed pushes.
 const BREAK_MAX: Duration = Duration::from_secs(3);
 
+/// It ends the problem of a station for as long as that is tried again.
+pub(crate) const RECONNECTING: &str = "; reconnecting";
+
 pub struct Watchdog {
     relay: Arc<Relay>,
     /// Since when this leader has expected the sender of each stream.
@@ -56,7 +59,7 @@ impl Watchdog {
             if is_station && silence(signs.sounded_at) >= STATION_TIMEOUT {
                 let problem = match signs.problem.as_str() {
                     "" => "the station sent no sound for a minute",
-                    problem => problem,
+                    problem => problem.trim_end_matches(RECONNECTING),
                 };
                 overdue.push((key.clone(), Change::Failed(problem.to_owned())));
             } else if !is_station && silence(signs.pushed_at) >= SENDER_TIMEOUT {

@@ -143,6 +143,8 @@ fn pause_holds_live_sound_and_play_returns_to_the_present() {
     let stream = jam.go_live(ANN, "station");
     let seek = Command::Seek { entry: stream, position: Flicks::ZERO };
     assert_eq!(jam.send(ANN, seek), Err(ErrorCode::Invalid));
+    let back = Command::Back { entry: jam.entry() };
+    assert_eq!(jam.send(ANN, back), Err(ErrorCode::Invalid));
     assert_eq!(jam.shard.stations_to_fetch()[0].url, URL);
 
     assert_eq!(jam.send(ANN, Command::Pause { entry: None }), Ok(()));

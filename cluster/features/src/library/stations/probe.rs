@@ -1,32 +1,72 @@
-//! Tries a station's address when it is saved, so that a mistake shows before anybody plays it.
+//! Tries a station's address when it is saved or started, so that a mistake shows at once and interrupts no room.
 
 use std::time::Duration;
 
-use jam_fetch::{Fetcher, Request, Url};
-use jam_files::stations::{self, FILE_BYTES_MAX};
+use jam_fetch::{Fetcher, Response, Url};
 use jam_media::{clean, decode_text};
-use tokio::time::timeout;
+use jam_proto::live::{Kind, NAME_BYTES_MAX};
+use jam_sender::{POLL_INTERVAL, Sender};
+use tokio::time::{sleep, timeout};
 
-/// Well within the time that clients wait for an answer.
-const TIMEOUT: Duration = Duration::from_secs(3);
+use super::connect::{Problem, Stream, connect};
+use super::receive::{number, receive};
 
-/// What the station calls itself, which may be empty; or why it may not play.
-pub(super) async fn name(fetcher: &Fetcher, url: &Url) -> Result<String, String> {
-    let slow = |_| format!("it did not answer within {} s; check the address", TIMEOUT.as_secs());
-    timeout(TIMEOUT, ask(fetcher, url)).await.map_err(slow)?
+/// Together with [`SOUND_TIMEOUT`], this is within the time that clients wait for an answer.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(7);
+/// For each address. It leaves time for a mirror.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
+const SOUND_TIMEOUT: Duration = Duration::from_secs(1);
+/// Some servers give an endless stream a length above this.
+const FILE_BYTES_MAX: usize = 1_000_000_000;
+
+/// What the station calls itself, which may be long or empty; or why it does not play.
+pub(crate) async fn name(fetcher: &Fetcher, url: &Url) -> Result<String, String> {
+    ask(fetcher, url).await.map_err(|problem| match problem {
+        Problem::Passing(why) | Problem::Lasting(why) => why,
+        Problem::FileEnded => "the address is a file; `jam add URL` queues files".to_owned(),
+    })
 }
 
-async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, String> {
-    let response = fetcher.send(Request::get(url.clone())).await;
-    let response = response.and_then(|it| it.success()).map_err(|error| error.to_string())?;
-    let media_type = response.media_type();
-    if media_type == "text/html" {
-        return Err("it is a web page; look there for the station's M3U, PLS or stream link".into());
+/// `name` within the limit. Rooms see it, and a path may hold a secret, so only the host can stand in for an empty one.
+pub(crate) fn name_or_host(name: &str, url: &Url) -> String {
+    let name = if name.is_empty() { url.host_str().unwrap_or_default() } else { name };
+    let end = (0..=NAME_BYTES_MAX).rev().find(|end| name.is_char_boundary(*end));
+    name[..end.unwrap_or_default()].to_owned()
+}
+
+async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
+    let connecting = timeout(CONNECT_TIMEOUT, connect(fetcher, url.as_str(), ANSWER_TIMEOUT));
+    let silent = |_| Problem::Passing("the station does not answer".to_owned());
+    let stream = connecting.await.map_err(silent)??;
+    if is_file(&stream.response) {
+        return Err(Problem::FileEnded);
     }
-    if !stations::is_list(&media_type, &[]) {
-        return Ok(clean(&decode_text(response.header("icy-name").unwrap_or_default())));
+    let name = match stream.listed_name.as_str() {
+        "" => clean(&decode_text(stream.response.header("icy-name").unwrap_or_default())),
+        listed => listed.to_owned(),
+    };
+    expect_sound(stream).await?;
+    Ok(name)
+}
+
+fn is_file(response: &Response) -> bool {
+    number(response, "content-length").is_some_and(|bytes| bytes < FILE_BYTES_MAX)
+        && ["icy-name", "icy-metaint"].iter().all(|name| response.header(name).is_none())
+}
+
+/// A stream that is only slow to decode passes.
+async fn expect_sound(stream: Stream) -> Result<(), Problem> {
+    let sender = Sender::new(Kind::Station, Kind::Station.default_delay_ms(&[]));
+    let first_sound = async {
+        while sender.written_frames() == 0 {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    tokio::select! {
+        problem = receive(stream, &sender) => match sender.written_frames() {
+            0 => Err(problem),
+            _ => Ok(()),
+        },
+        _ = timeout(SOUND_TIMEOUT, first_sound) => Ok(()),
     }
-    let bytes = response.bytes(FILE_BYTES_MAX).await.map_err(|error| error.to_string())?;
-    let list = stations::parse(&bytes).map_err(|error| error.to_string())?;
-    Ok(list.stations.into_iter().next().map(|station| station.name).unwrap_or_default())
 }

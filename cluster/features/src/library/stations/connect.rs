@@ -10,13 +10,11 @@ use tokio::time::timeout;
 
 /// The addresses that one attempt may ask: lists, lists in them, and mirrors.
 const REQUESTS_MAX: usize = 8;
-/// For each address, up to its first bytes. A dead mirror should not hold up the next one for long.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 /// Enough to tell a list from sound.
 const START_BYTES: usize = 16;
 
 /// Why a station has no connection. Every member sees the text, so it has at most the host of an address.
-pub(super) enum Problem {
+pub(crate) enum Problem {
     Passing(String),
     Lasting(String),
     /// The address is no station.
@@ -24,8 +22,8 @@ pub(super) enum Problem {
 }
 
 impl Problem {
-    pub(super) fn unplayable(why: impl Display) -> Self {
-        Self::Lasting(format!("the station can't be played: {why}"))
+    pub(crate) fn unplayable(why: impl Display) -> Self {
+        Self::Lasting(why.to_string())
     }
 }
 
@@ -38,25 +36,32 @@ impl From<jam_fetch::Error> for Problem {
     }
 }
 
-pub(super) struct Stream {
+pub(crate) struct Stream {
     pub response: Response,
     /// What has been read of the body.
     pub start: Vec<u8>,
+    /// What a list calls it. It may be empty.
+    pub listed_name: String,
 }
 
 enum Answer {
     Stream(Box<Stream>),
-    List(Vec<Url>),
+    /// Each address with its name.
+    List(Vec<(Url, String)>),
 }
 
-/// Takes the first address that answers with something other than a list.
-pub(super) async fn connect(fetcher: &Fetcher, url: &str) -> Result<Stream, Problem> {
-    let mut waiting = VecDeque::from([address::parse(url)?]);
+/// Takes the first address that answers with something other than a list. Each has `answer_timeout` for its first bytes.
+pub(crate) async fn connect(
+    fetcher: &Fetcher,
+    url: &str,
+    answer_timeout: Duration,
+) -> Result<Stream, Problem> {
+    let mut waiting = VecDeque::from([(address::parse(url)?, String::new())]);
     let mut problem = Problem::unplayable("its list leads to no stream; use the stream's address");
     for _ in 0..REQUESTS_MAX {
-        let Some(url) = waiting.pop_front() else { break };
+        let Some((url, name)) = waiting.pop_front() else { break };
         let silent = Problem::Passing("the station does not answer".to_owned());
-        match timeout(ANSWER_TIMEOUT, ask(fetcher, url)).await.unwrap_or(Err(silent)) {
+        match timeout(answer_timeout, ask(fetcher, url, name)).await.unwrap_or(Err(silent)) {
             Ok(Answer::Stream(stream)) => return Ok(*stream),
             Ok(Answer::List(urls)) => waiting = urls.into_iter().chain(waiting).collect(),
             // One mirror that may come back is a reason to try again.
@@ -67,7 +72,7 @@ pub(super) async fn connect(fetcher: &Fetcher, url: &str) -> Result<Stream, Prob
     Err(problem)
 }
 
-async fn ask(fetcher: &Fetcher, url: Url) -> Result<Answer, Problem> {
+async fn ask(fetcher: &Fetcher, url: Url, listed_name: String) -> Result<Answer, Problem> {
     let request = Request::get(url).header("icy-metadata", "1");
     let mut response = fetcher.send(request).await?.success()?;
     let mut start = Vec::new();
@@ -76,12 +81,18 @@ async fn ask(fetcher: &Fetcher, url: Url) -> Result<Answer, Problem> {
         start.extend_from_slice(&bytes);
     }
     if !stations::is_list(&response.media_type(), &start) {
-        return Ok(Answer::Stream(Box::new(Stream { response, start })));
+        if response.media_type() == "text/html" {
+            let why = "it is a web page; look there for the station's M3U, PLS or stream link";
+            return Err(Problem::unplayable(why));
+        }
+        return Ok(Answer::Stream(Box::new(Stream { response, start, listed_name })));
     }
     let base = response.url().clone();
     start.extend(response.bytes(FILE_BYTES_MAX).await?);
     let list = stations::parse(&start).map_err(Problem::unplayable)?;
-    let links = list.stations.iter().flat_map(|station| &station.addresses);
-    let urls = links.filter_map(|link| address::resolve(&base, link).ok());
+    let links =
+        list.stations.iter().flat_map(|it| it.addresses.iter().map(move |link| (link, &it.name)));
+    let urls =
+        links.filter_map(|(link, name)| Some((address::resolve(&base, link).ok()?, name.clone())));
     Ok(Answer::List(urls.take(REQUESTS_MAX).collect()))
 }

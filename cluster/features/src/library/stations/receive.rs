@@ -15,14 +15,14 @@ const BYTES_PER_SEC_MAX: f64 = 1_048_576.0;
 const SOUND_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Returns why the connection has ended.
-pub(super) async fn receive(stream: Stream, sender: &Sender) -> Problem {
+pub(crate) async fn receive(stream: Stream, sender: &Sender) -> Problem {
     tokio::select! {
         problem = decode(stream, sender) => problem,
         () = silence(sender) => Problem::Passing("the station sends no sound".to_owned()),
     }
 }
 
-async fn decode(Stream { mut response, start }: Stream, sender: &Sender) -> Problem {
+async fn decode(Stream { mut response, start, .. }: Stream, sender: &Sender) -> Problem {
     let title_interval = number(&response, "icy-metaint").and_then(NonZeroUsize::new);
     let is_file = number(&response, "content-length").is_some();
     let decoding = match Decoding::start(sender.feed(), title_interval) {
@@ -65,6 +65,6 @@ async fn silence(sender: &Sender) {
     }
 }
 
-fn number(response: &Response, header: &str) -> Option<usize> {
+pub(super) fn number(response: &Response, header: &str) -> Option<usize> {
     std::str::from_utf8(response.header(header)?).ok()?.trim().parse().ok()
 }
