@@ -10,6 +10,7 @@ use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::people::Purpose;
 use jam_proto::rules::Role;
 use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::catalog_client::CatalogClient;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::order_client::OrderClient;
 use jam_proto::wire::v1::party_client::PartyClient;
@@ -235,6 +236,15 @@ async fn the_leader_queues_a_repeating_announcement() {
     let site = Site::start(1, NO_IDLE_PAUSE).await;
     let room = &site.room;
     let owner = site.at(1, &site.operator);
+    let guest = site.at(1, &site.invite("Sam", Purpose::Room(room.clone(), Role::Guest)).await);
+    let open = wire::ChangeRoomRequest {
+        room: room.to_string(),
+        guests_search: Some(true),
+        ..Default::default()
+    };
+    let opening =
+        settled(async || LibraryClient::new(owner.clone()).change_room(open.clone()).await);
+    opening.await.expect("a search for guests");
     let track = upload(&owner, "Song", 20).await;
     let enqueue = Command::Enqueue { track, next: false, title: String::new() };
     for command in [PLAY, Command::Repeat { repeat: Repeat::All }, enqueue] {
@@ -255,5 +265,16 @@ async fn the_leader_queues_a_repeating_announcement() {
         sleep(secs(25)).await;
         assert!(!is_announcing().await);
         wait("the announcement", async || is_announcing().await.then_some(())).await;
+    }
+
+    for (words, count) in [("Song", 1), ("Happy hour", 0)] {
+        let asked = wire::SearchRequest {
+            words: words.into(),
+            room: room.to_string(),
+            ..Default::default()
+        };
+        let search =
+            settled(async || CatalogClient::new(guest.clone()).search(asked.clone()).await);
+        assert_eq!(search.await.expect("a listing").rows.len(), count, "{words}");
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jam_proto::author::Author;
+use jam_proto::event::Entry;
 use jam_proto::ids::{PersonId, RoomCode, TrackId};
 use jam_proto::library::{Item, Viewer};
 use jam_proto::playlists::User;
@@ -65,7 +66,7 @@ fn shows(state: &Shard, person: &Author) -> Vec<Row> {
 }
 
 /// The tracks of a room, a person's uploads, and the tracks of their other rooms. They may hear those of every open room too, but
-/// only once they know its code.
+/// only once they know its code. A room's announcements are no songs, and are left out.
 pub fn known_to<'a>(
     shard: &'a Shard,
     person: Option<PersonId>,
@@ -79,11 +80,16 @@ pub fn known_to<'a>(
     let queued = rooms.flat_map(move |room| {
         let played = room.history().rev();
         let seen = played.filter(move |it| !shard.is_before_arrival(person, room.code(), it.id));
-        let played = seen.map(|entry| entry.track);
-        played.chain(room.queue_at(room.last_effective()).into_iter().map(|entry| entry.track))
+        let played = seen.filter_map(song_track);
+        let queue = room.queue_at(room.last_effective());
+        played.chain(queue.into_iter().filter_map(|entry| song_track(&entry)))
     });
     let uploads =
         person.and_then(|id| shard.people().get(id)).into_iter().flat_map(|it| it.uploads.iter());
     let mut seen = BTreeSet::new();
     uploads.copied().chain(queued).take(SONGS_SEARCHED_MAX).filter(move |track| seen.insert(*track))
+}
+
+fn song_track(entry: &Entry) -> Option<TrackId> {
+    (!entry.added_by.is_announcement()).then_some(entry.track)
 }
