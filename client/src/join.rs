@@ -96,19 +96,35 @@ pub(crate) async fn join_as(
     let spec = spec.map_err(|error| Failure::Usage(error.to_string()))?;
     let (user, leave_at) = (options.author()?, args.stay.map(|stay| Instant::now() + stay));
     let has_moved = false;
-    let mut session =
-        Session { options, args, commands, output, spec, user, identity, leave_at, has_moved };
+    let mut session = Session {
+        options,
+        args,
+        commands,
+        output,
+        spec,
+        user,
+        identity,
+        leave_at,
+        has_moved,
+        is_returning: false,
+    };
     let mut departure = session.listen(target).await?;
-    while let Some(Departure { cluster, to, volume, channel }) = departure {
+    while let Some(Departure { cluster, from, to, volume, channel }) = departure {
         // After a loan, a house speaker still takes the sound when its owner starts the music and no other one plays.
         let volunteers = session.identity.is_house && session.identity.start != Start::Silent;
         session.identity.start = if volunteers { Start::Remote } else { Start::Silent };
         session.has_moved = true;
+        session.is_returning = false;
         let room = match to {
-            Move::To(room) => Some(room),
-            Move::Ask => Box::pin(session.stand_by(&cluster, volume, channel)).await?,
+            Move::To(room) => room,
+            Move::Ask => {
+                let next = Box::pin(session.stand_by(&cluster, volume, channel)).await?;
+                let Some(Assignment { room, row, .. }) = next else { break };
+                // The end of a loan asks it to sound beside the room's other speakers.
+                session.is_returning = room == from && row.asked_also && !row.asked_room.is_empty();
+                room
+            }
         };
-        let Some(room) = room else { break };
         departure = session.listen(Some(Target::new(options, cluster, room))).await?;
     }
     Ok(())
@@ -131,7 +147,7 @@ pub(crate) async fn play_offline(
     let mut player = OfflinePlayer::start(options.author()?, config, downloaded, queue)?;
     player.player.set_channel(memory.get().channel);
     player.claim =
-        OutputClaim::start(&options.state_dir()?, &spec, &RoomCode::OUTSIDE, &player.player);
+        OutputClaim::start(&options.state_dir()?, &spec, &RoomCode::OUTSIDE, &player.player, false);
     let showing = async {
         match !args.headless && !args.plain && screen::can_be_full(output) {
             true => tui::offline::run(&mut player, args, output).await,
@@ -157,11 +173,14 @@ struct Session<'a> {
     identity: Identity,
     leave_at: Option<Instant>,
     has_moved: bool,
+    /// A loan has ended, so it takes neither the output nor the default room from the user's other players.
+    is_returning: bool,
 }
 
 /// How a player has left a room, if it goes on.
 struct Departure {
     cluster: ClusterConnection,
+    from: RoomCode,
     to: Move,
     volume: u8,
     channel: Channel,
@@ -178,7 +197,9 @@ impl Session<'_> {
             Some(target) => target,
             None => Target::find(options, args.room.word()).await?,
         };
-        target.used(None);
+        if !self.is_returning {
+            target.used(None);
+        }
         let Identity { claims_output, is_host, .. } = self.identity;
         let _registered = claims_output.then(|| target.register_player(options, is_host));
         let mut tasks = JoinSet::new();
@@ -197,9 +218,10 @@ impl Session<'_> {
             }
         };
         let Listening { listener, summary, device, .. } = listening;
+        let is_called_away = matches!(*device.moves_to.borrow(), Some(Move::Ask));
         if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::RoomClosed) {
             target.closed();
-        } else if let Some(room) = listener.room() {
+        } else if let Some(room) = listener.room().filter(|_| !is_called_away) {
             target.used(Some(room.name()));
         }
         let outlives = ended.as_ref().is_err_and(|failure| self.outlive(&device, failure));
@@ -223,7 +245,8 @@ impl Session<'_> {
         if !self.identity.is_host || output.is_json() || options.verbose {
             output.show_last(|| summary.to_json(&status), || summary.to_text(&status));
         }
-        Ok(next.map(|to| Departure { cluster, to, volume, channel }))
+        let from = target.room.clone();
+        Ok(next.map(|to| Departure { cluster, from, to, volume, channel }))
     }
 
     /// Keeps a house speaker running after its room is closed, or after it is put out of a room that it was sent to. Returns
@@ -250,14 +273,14 @@ impl Session<'_> {
         cluster: &ClusterConnection,
         volume: u8,
         channel: Channel,
-    ) -> Result<Option<RoomCode>, Failure> {
+    ) -> Result<Option<Assignment>, Failure> {
         let Identity { id, name, .. } = &self.identity;
         let standby = Standby::new(cluster.directory(), *id, name, volume);
         let start = |assignment: &Assignment| {
             let cluster = assignment.connection(cluster);
             let room = &assignment.room;
             let config = self.config(&cluster, room, self.open_cache()?, assignment.volume())?;
-            self.start_listener(config, &cluster, channel, true)
+            self.start_listener(config, &cluster, channel, true, false)
         };
         house::stand_by(&standby, start, self.leave_at, self.output.is_json()).await
     }
@@ -268,6 +291,7 @@ impl Session<'_> {
         cluster: &ClusterConnection,
         channel: Channel,
         waits_for_output: bool,
+        is_returning: bool,
     ) -> Result<Listener, Failure> {
         let room = config.room.clone();
         let mut listener =
@@ -275,7 +299,8 @@ impl Session<'_> {
         listener.player().set_channel(channel);
         if self.identity.claims_output {
             let state_dir = self.options.state_dir()?;
-            listener.claim = OutputClaim::start(&state_dir, &self.spec, &room, listener.player());
+            listener.claim =
+                OutputClaim::start(&state_dir, &self.spec, &room, listener.player(), is_returning);
         }
         Ok(listener)
     }
@@ -323,8 +348,13 @@ impl Session<'_> {
         let memory = DeviceMemory::open(options, if *is_host { HOST } else { name }, args.volume)?;
         let remembered = memory.get();
         let config = self.config(cluster, room, cache, remembered.volume)?;
-        let listener =
-            self.start_listener(config, cluster, remembered.channel, *waits_for_output)?;
+        let listener = self.start_listener(
+            config,
+            cluster,
+            remembered.channel,
+            *waits_for_output,
+            self.is_returning,
+        )?;
         let is_json = self.output.is_json();
         // People start the other players in order to hear them. `jam host` is also started by a reboot.
         let was_silent = *is_host && remembered.is_silent && *start == Start::Sounding;

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
-use jam_proto::ids::RoomCode;
 use serde_json::json;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -23,7 +22,7 @@ pub(super) async fn stand_by(
     start: impl Fn(&Assignment) -> Result<Listener, Failure>,
     leave_at: Option<Instant>,
     is_json: bool,
-) -> Result<Option<RoomCode>, Failure> {
+) -> Result<Option<Assignment>, Failure> {
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
     let mut away = None;
@@ -44,13 +43,13 @@ async fn follow(
     start: impl Fn(&Assignment) -> Result<Listener, Failure>,
     away: &mut Option<Away>,
     is_json: bool,
-) -> Result<RoomCode, Failure> {
+) -> Result<Assignment, Failure> {
     let mut notices = LoanNotices::new(is_json);
     loop {
         let assignment = standby.wait(|_| notices.returned()).await?;
         notices.assigned(&assignment);
         if !assignment.row.is_borrowed {
-            return Ok(assignment.room);
+            return Ok(assignment);
         }
         away.insert(Away::new(start(&assignment)?, standby, &assignment)).run(|_| true).await;
         OptionFuture::from(away.take().map(Away::stop)).await;

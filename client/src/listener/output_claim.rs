@@ -2,7 +2,7 @@
 //!
 //! A player that has the sound holds a numbered claim, which is a [`HeldFile`]. It is silent while another room has a claim with
 //! a higher number. It claims anew when it is sent the sound, and when its room is started. The files are read in a thread of
-//! their own, because a slow disk must not hold up the player.
+//! their own, because a slow disk must not hold up the player. A speaker that returns from a loan claims below all others.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -50,6 +50,8 @@ struct Claimant {
     demand: Demand,
     /// With the time at which it was made.
     claim: Option<(HeldFile, Instant)>,
+    /// Its next claim displaces nobody.
+    is_returning: bool,
     is_yielding: Arc<AtomicBool>,
     is_displaced: Arc<AtomicBool>,
 }
@@ -62,6 +64,7 @@ impl OutputClaim {
         spec: &OutputSpec,
         room: &RoomCode,
         player: &Player,
+        is_returning: bool,
     ) -> Option<Self> {
         let virtual_name = match spec {
             OutputSpec::None => return None,
@@ -71,7 +74,8 @@ impl OutputClaim {
                 Some(format!("virtual:{}", file.unwrap_or_default().display()))
             }
         };
-        let claimant = Claimant::new(state_dir, room, player.yielding().clone());
+        let mut claimant = Claimant::new(state_dir, room, player.yielding().clone());
+        claimant.is_returning = is_returning;
         let is_displaced = claimant.is_displaced.clone();
         let (updates, received) = mpsc::channel();
         let thread = std::thread::Builder::new().name("jam-output".into());
@@ -103,6 +107,7 @@ impl Claimant {
             output: String::new(),
             demand: Demand::default(),
             claim: None,
+            is_returning: false,
             is_yielding,
             is_displaced: Arc::default(),
         }
@@ -138,7 +143,9 @@ impl Claimant {
     fn renew(&mut self) {
         let held = held_file::list(&self.folder).held;
         let numbers = held.iter().filter_map(|name| name.split('.').next()?.parse::<u64>().ok());
-        let number = numbers.max().unwrap_or(0).saturating_add(1);
+        let highest = numbers.max().unwrap_or(0);
+        let is_returning = std::mem::take(&mut self.is_returning);
+        let number = if is_returning { 0 } else { highest.saturating_add(1) };
         let unique = rand::random::<u64>();
         let name = format!("{number:020}.{unique:016x}.{}.{}", self.output, self.room);
         match HeldFile::create(&self.folder, name) {
@@ -201,6 +208,18 @@ mod tests {
         assert_eq!([&party, &alone].map(sounds), [false, true]);
         drop(alone);
         assert!(sounds(&party));
+    }
+
+    #[test]
+    fn a_speaker_that_returns_from_a_loan_waits_for_the_output() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let alone = start(folder.path(), 2, "speakers");
+        let mut party = Claimant::new(folder.path(), &RoomCode::from_random(1), Arc::default());
+        party.is_returning = true;
+        party.follow(("speakers".into(), PLAYING));
+        assert_eq!([&party, &alone].map(sounds), [false, true]);
+        party.follow(("speakers".into(), Demand { takes: 1, ..PLAYING }));
+        assert_eq!([&party, &alone].map(sounds), [true, false]);
     }
 
     #[test]

@@ -57,6 +57,15 @@ pub(crate) fn sharing(speaker: &Speaker, house: &[HouseSpeaker]) -> Option<Strin
     Some(text::clean(&words))
 }
 
+/// The last takeover, unless that person has given the speaker up since.
+pub(crate) fn lasting_takeover(list: &SpeakerList) -> Option<&Takeover> {
+    let takeover = list.takeover.as_ref()?;
+    let mut named = list.house.iter().filter(|it| it.name == takeover.speaker).peekable();
+    let is_withdrawn = named.peek().is_none();
+    let lasts = is_withdrawn || named.any(|it| it.user == takeover.by || it.owner == takeover.by);
+    lasts.then_some(takeover)
+}
+
 pub(crate) fn takeover(takeover: &Takeover) -> String {
     text::clean(&format!("{} has taken over {}", takeover.by, takeover.speaker))
 }

@@ -78,7 +78,7 @@ pub(super) async fn here(
 pub(super) async fn show(options: &Options) -> Result<(), Failure> {
     let list = list::read(&mut connect(options).await?).await?;
     print(options, &list, |_| true);
-    if let Some(takeover) = &list.takeover {
+    if let Some(takeover) = speakers::lasting_takeover(&list) {
         options.output().remark(&speakers::takeover(takeover));
     }
     if speakers::rows(&list).is_empty() {

@@ -10,6 +10,7 @@ use tokio::time::{sleep, timeout};
 use super::Speaker;
 use super::standby::{Assignment, Standby};
 use crate::listener::Listener;
+use crate::listener::output_claim::OutputClaim;
 use crate::listener::plays::PlayReporter;
 use crate::net::news::News;
 
@@ -36,7 +37,12 @@ impl Away {
 
     /// Plays until the speaker is sent elsewhere or loses the room. `is_heard` says whether the sound reaches anybody.
     pub async fn run(&mut self, mut is_heard: impl FnMut(&mut Listener) -> bool) {
+        let mut was_displaced = false;
         loop {
+            let is_displaced = self.listener.claim.as_ref().is_some_and(OutputClaim::is_displaced);
+            if !std::mem::replace(&mut was_displaced, is_displaced) && is_displaced {
+                self.take_back();
+            }
             let counts = is_heard(&mut self.listener);
             let look = self.listener.look();
             if counts {
@@ -74,6 +80,13 @@ impl Away {
         let reported = timeout(LAST_PLAYS_TIMEOUT, plays.finish(&listener));
         if join(reported, listener.stop()).await.0.is_err() {
             tracing::warn!("no node has confirmed the last plays");
+        }
+    }
+
+    /// Ends the loan in the owner's name, which tells the borrower. Their room would otherwise play on unheard.
+    fn take_back(&mut self) {
+        if let Some(id) = self.speaker.handoff.row().map(|row| row.house.clone()) {
+            self.speaker.stop(&id);
         }
     }
 
