@@ -184,7 +184,12 @@ test('Ann withdraws one speaker and takes the other back, and the party sounds a
 test('the next party starts on both speakers, and is that of jam host', async () => {
   const closed = await roomOf(ann);
   await ann.go(`/j/${closed}/settings`);
+  await ann.rpc('Schedule/SaveTime', {
+    room: closed,
+    time: { days: [1], minute: 420, zone: 'UTC', action: 'pause', off: true },
+  });
   await ann.tap('#close-room');
+  await ann.says('dialog', 'with the same schedule');
   await ann.says('dialog', 'the host computer and kitchen');
   await ann.tap('#confirm', 'Close the room');
   await ann.says('dialog', 'Start the next party?');
@@ -196,6 +201,7 @@ test('the next party starts on both speakers, and is that of jam host', async ()
     const { speakers: rows } = await ann.rpc('Speakers/List');
     return rows.filter((row) => row.house && row.sounds && row.room === next).length === 2;
   });
+  await until('its schedule', async () => (await ann.rpc('Schedule/Show', { room: next })).times.length === 1);
   // The library is shuffled, so either song may come first.
   for (const name of ['host', 'kitchen']) await until(`music on ${name}`, () => pitchOf(name) > HZ.party / 2);
 });

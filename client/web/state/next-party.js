@@ -7,21 +7,38 @@ import { openNewRoom } from './rooms.js';
 import { sound } from './sound.js';
 import { visit } from './visit.js';
 
-/** @import {HouseSpeaker} from '../wire.js' */
+/** @import {HouseSpeaker, RoomSchedule} from '../wire.js' */
 
-/** @param {HouseSpeaker[]} speakers */
+/** @param {{name: string}[]} speakers */
 export const namesOf = (speakers) => new Intl.ListFormat('en').format(speakers.map(({ name }) => speakerName(name)));
 
 /** The house speakers on which the account plays this room. */
 export const speakersOfRoom = () => sound.speaker?.house.filter((it) => it.is_yours && it.room === visit.code) ?? [];
 
-/** After their room was closed. @param {HouseSpeaker[]} speakers */
-export async function offerNextParty(speakers) {
-  const about = `It gets a new link for guests, and plays on ${namesOf(speakers)}.`;
+/** This room's schedule, unless that is empty or cannot be read. */
+export async function scheduleOfRoom() {
+  const schedule = await rpc('Schedule/Show', { room: visit.code }).catch(() => null);
+  return schedule?.times.length || schedule?.announcements.length || schedule?.wall_text ? schedule : null;
+}
+
+/** After their room was closed. @param {HouseSpeaker[]} speakers @param {RoomSchedule | null} schedule */
+export async function offerNextParty(speakers, schedule) {
+  const kept = schedule ? ' It takes over the schedule, which is otherwise lost.' : '';
+  const about = `It gets a new link for guests, and plays on ${namesOf(speakers)}.${kept}`;
   if (!(await confirm('Start the next party?', about, 'Start'))) return;
-  await openNewRoom(`${userName()}’s party`);
+  await openNewRoom(`${userName()}'s party`);
   await rpc('Library/ChangeRoom', { room: visit.code, guests_search: true, autoplay: true });
   await sendAll(speakers, visit.code);
+  if (schedule) await saveAll(schedule, visit.code);
+}
+
+/** A part that is refused does not hold back the others. @param {RoomSchedule} schedule @param {string} room */
+async function saveAll({ times, announcements, wall_text: text }, room) {
+  for (const time of times) await attempt(() => rpc('Schedule/SaveTime', { room, time: { ...time, id: 0 } }));
+  for (const { track, title, every_minutes: every } of announcements) {
+    await attempt(() => rpc('Schedule/Announce', { room, track, title, every_minutes: every }));
+  }
+  if (text) await attempt(() => rpc('Schedule/SetWallText', { room, text }));
 }
 
 /** Offers the account's speakers that have no room to the one that it has just created. */

@@ -54,7 +54,8 @@ function roomTitle() {
     write(name, visit.state?.name || (isGuest() ? 'Jams' : 'My music'));
     if (local && !local.isBuffering) label.text = 'Playing something else here';
     else if (state === 'remote') label.text = 'This device is silent';
-    write(step, elsewhere ? `Sound on ${speakerName(elsewhere.name)}` : label.text);
+    const more = speakers > 1 ? ` and ${speakers - 1} more` : '';
+    write(step, elsewhere ? `Sound on ${speakerName(elsewhere.name)}${more}` : label.text);
     step.title = label.title ?? '';
     [step.dataset.state, step.hidden] = [label.state, !hasCompany && !['starved', 'blocked'].includes(state)];
   });

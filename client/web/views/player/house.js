@@ -54,7 +54,7 @@ function stateOf(speaker) {
 
 /** @param {HouseSpeaker} speaker */
 function sharingOf({ is_own: isOwn, owner, shared_with: users }) {
-  if (!isOwn) return `${owner}’s`;
+  if (!isOwn) return `Shared by ${owner}`;
   return users.length > 0 && 'Shared';
 }
 

@@ -3,7 +3,7 @@
 import { go } from '../../state/address.js';
 import { hasAccount, nodes, rpc } from '../../state/app.js';
 import { command } from '../../state/commands.js';
-import { namesOf, offerNextParty, speakersOfRoom } from '../../state/next-party.js';
+import { namesOf, offerNextParty, scheduleOfRoom, speakersOfRoom } from '../../state/next-party.js';
 import { changeRoom, watchRoomLibrary } from '../../state/radio.js';
 import { visit } from '../../state/visit.js';
 import { button, h, lines, live, section } from '../../ui/dom.js';
@@ -184,10 +184,13 @@ function exits() {
   };
   const close = async () => {
     const speakers = speakersOfRoom();
-    const next = speakers.length > 0 ? ` You can then start the next party on ${namesOf(speakers)}.` : '';
-    const about = `Its queue and its links are deleted for everybody.${next}`;
+    const schedule = await scheduleOfRoom();
+    const lost = schedule ? ' So is its schedule, with all alarms and announcements.' : '';
+    const kept = schedule ? ', with the same schedule' : '';
+    const next = speakers.length > 0 ? ` You can then start the next party on ${namesOf(speakers)}${kept}.` : '';
+    const about = `Its queue and its links are deleted for everybody.${lost}${next}`;
     const isClosed = await end(['Close the room?', about, 'Close the room'], { kind: 'close' })();
-    if (isClosed && speakers.length > 0) attempt(() => offerNextParty(speakers));
+    if (isClosed && speakers.length > 0) attempt(() => offerNextParty(speakers, schedule));
   };
   const id = visit.room?.you?.person.id;
   return [

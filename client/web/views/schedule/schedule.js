@@ -1,7 +1,8 @@
 // What a room's owner sets up in advance: weekly times, announcements, and the text on the wall.
 
 import { upload } from '../../net/upload.js';
-import { changed, nodes, rpc } from '../../state/app.js';
+import { changed, hasAccount, nodes, rpc } from '../../state/app.js';
+import { namesOf } from '../../state/next-party.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines, live, section } from '../../ui/dom.js';
@@ -10,15 +11,16 @@ import { ask, field } from '../../ui/forms.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { roomTabs } from '../room/status.js';
 import { editTime } from './time-form.js';
-import { ACTIONS, ownZone, whatOf, whenOf } from './wording.js';
+import { ACTIONS, nextOf, ownZone, whatOf, whenOf } from './wording.js';
 
-/** @import {Announcement, Input, MissedTime, RoomSchedule, ScheduleReply, WeeklyTime} from '../../wire.js' */
+/** @import {Announcement, HouseSpeaker, Input, MissedTime, RoomSchedule, ScheduleReply, WeeklyTime} from '../../wire.js' */
 /** @typedef {{room: string, show: (reply: ScheduleReply) => void}} Editor */
 
 /** @param {import('../../types.js').Context} context */
 export async function scheduleView({ signal }) {
   const room = visit.code;
   let schedule = await rpc('Schedule/Show', { room });
+  const speakers = hasAccount() ? await rpc('Speakers/List').catch(() => null) : null;
   let version = 0;
   /** @param {RoomSchedule | null} latest */
   const take = (latest) => {
@@ -36,15 +38,15 @@ export async function scheduleView({ signal }) {
   const editor = { room, show: (reply) => take(reply.schedule) };
   const parts = () => [
     misses(editor, schedule.misses),
-    times(editor, schedule.times),
+    times(editor, schedule.times, speakers?.house),
     announcements(editor, schedule.announcements),
     wallText(editor, schedule.wall_text),
   ];
   return h(
     'div',
     'view narrow schedule',
-    h('h1', 'unseen', 'Schedule'),
     roomTabs('/settings'),
+    h('h1', '', 'Schedule'),
     live(signal, () => schedule, parts),
   );
 }
@@ -61,8 +63,8 @@ function misses({ room, show }, all) {
   return section('Missed', button('Dismiss', dismiss, { id: 'dismiss-misses' }), h('ul', { id: 'misses' }, rows));
 }
 
-/** @param {Editor} editor @param {WeeklyTime[]} all */
-function times({ room, show }, all) {
+/** @param {Editor} editor @param {WeeklyTime[]} all @param {HouseSpeaker[] | undefined} house */
+function times({ room, show }, all, house) {
   const save = (/** @type {Input<WeeklyTime>} */ time) => rpc('Schedule/SaveTime', { room, time }).then(show);
   const row = (/** @type {WeeklyTime} */ time) => {
     const { id, off, zone, next_unix: next } = time;
@@ -75,7 +77,9 @@ function times({ room, show }, all) {
     box.onchange = async () => {
       if (!(await attempt(() => save({ ...time, off: !off })))) box.checked = !off;
     };
-    const about = lines(name, whatOf(time), zone !== ownZone() && zone, next > 0 && `next ${dateTime(next)}`);
+    const lost = time.speakers.filter((speaker) => house?.every((it) => it.id !== speaker.id));
+    const warning = lost.length > 0 && `You may no longer use ${namesOf(lost)}`;
+    const about = lines(name, whatOf(time), warning, zone !== ownZone() && zone, next > 0 && nextOf(time));
     const edit = () => attempt(() => editTime(time, save));
     return h(
       'li',

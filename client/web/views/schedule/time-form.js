@@ -2,6 +2,7 @@
 
 import { hasAccount, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
+import { speakerName } from '../../texts.js';
 import { button, fill, h } from '../../ui/dom.js';
 import { capital } from '../../ui/format.js';
 import { ask, field, select, setting } from '../../ui/forms.js';
@@ -33,7 +34,7 @@ export async function editTime(known, save) {
   const fields = [
     h(
       'div',
-      'pair',
+      'action-and-time',
       field('Time', 'time', { type: 'time', value: clockOf(known?.minute ?? 7 * 60) }),
       h('label', 'field', 'What', action),
     ),
@@ -129,7 +130,7 @@ function speakerFields(known, speakers) {
   if (speakers.length === 0) return [h('p', 'quiet small', 'It plays on the devices that are in the room then.')];
   const limits = { type: 'number', min: '0', max: '100', required: false, placeholder: 'As it is then' };
   return [
-    ...speakers.map(({ id, name, isOn }) => setting(`Play on ${name}`, switchBox(id, isOn))),
+    ...speakers.map(({ id, name, isOn }) => setting(`Play on ${speakerName(name)}`, switchBox(id, isOn))),
     field('Volume of these speakers, from 0 to 100', 'volume', {
       ...limits,
       id: 'time-volume',

@@ -1,5 +1,7 @@
 // A weekly time in words.
 
+import { speakerName } from '../../texts.js';
+
 /** @import {WeeklyTime} from '../../wire.js' */
 
 /** From Monday, which is day 1. */
@@ -19,9 +21,16 @@ export const clockOf = (minute) =>
 export const whenOf = ({ minute, days }) =>
   `${clockOf(minute)} ${DAY_SETS[days.join()] ?? days.map((day) => DAYS[day - 1].slice(0, 3)).join(', ')}`;
 
+/** On the same clock as `whenOf`, but in the browser's zone. @param {WeeklyTime} time */
+export function nextOf({ next_unix: next, zone }) {
+  const date = new Date(next * 1000);
+  const day = date.toLocaleDateString(undefined, { month: 'short', day: 'numeric' });
+  return `next ${day}${zone === ownZone() ? '' : `, ${clockOf(date.getHours() * 60 + date.getMinutes())} your time`}`;
+}
+
 /** @param {WeeklyTime} time */
 export function whatOf({ action, list_title: title, shuffle, speakers, volume }) {
   const what = title ? `${shuffle ? 'Shuffle' : 'Play'} ${title}` : (ACTIONS[action] ?? action);
-  const names = new Intl.ListFormat('en').format(speakers.map(({ name }) => name));
+  const names = new Intl.ListFormat('en').format(speakers.map(({ name }) => speakerName(name)));
   return [what, names && `on ${names}`, volume !== null && `at ${volume}%`].filter(Boolean).join(' ');
 }
