@@ -121,7 +121,9 @@ impl<'a> Remarks<'a> {
 fn turns(order: &OrderPage, is_fair: bool) -> BTreeMap<&str, Turn> {
     let is_fair = is_fair || order.rows.iter().any(|row| row.round.is_some());
     let (mut turns, mut waiting) = (BTreeMap::new(), BTreeMap::<&str, usize>::new());
-    for row in order.rows.iter().filter(|row| is_fair && row.section == "request") {
+    for row in
+        order.rows.iter().filter(|row| is_fair && row.section == "request" && !row.announcement)
+    {
         let turn = row.round.map_or(Turn::Pinned, |round| {
             let (round, own) = (round as usize, waiting.entry(&row.by).or_default());
             // Two guests may have one name, so the round decides.

@@ -3,6 +3,7 @@
 mod show;
 
 use std::path::Path;
+use std::time::Duration;
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
@@ -10,9 +11,10 @@ use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::schedule_client::ScheduleClient;
 use serde_json::json;
+use tokio::time::timeout;
 
 use super::catalog::{Catalog, is_id};
-use super::once;
+use super::{once, stations};
 use crate::cli::target::Target;
 use crate::cli::{Options, ScheduleVerb, StartArgs, TimeVerb, When};
 use crate::error::Failure;
@@ -21,6 +23,8 @@ use crate::print::text;
 use crate::songs::order::Plan;
 use crate::songs::prepare::Preparer;
 use crate::songs::upload::upload;
+
+const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The schedule of one room.
 struct Editor<'a> {
@@ -58,11 +62,25 @@ pub(super) async fn run(
     }
 }
 
+/// What a room has scheduled, as lines of text. Empty if the user cannot read that.
+pub(super) async fn describe(options: &Options, target: &Target) -> Vec<String> {
+    let user = options.user().unwrap_or_default();
+    let asked = wire::ShowScheduleRequest { room: target.room.to_string(), user };
+    let mut cluster = target.cluster.clone();
+    let asking = cluster.ask("the schedule", async |node, _| {
+        node.service(ScheduleClient::new).show(asked.clone()).await
+    });
+    let Ok(Ok(schedule)) = timeout(DESCRIBE_TIMEOUT, asking).await else { return Vec::new() };
+    show::lines(&schedule)
+}
+
 impl Editor<'_> {
     async fn times(&mut self, verb: TimeVerb) -> Result<(), Failure> {
         let time = match verb {
             TimeVerb::List => {
-                show::all(&self.read().await?, self.output);
+                let schedule = self.read().await?;
+                show::all(&schedule, self.output);
+                self.warn_of_lost_speakers(&schedule.times).await;
                 return Ok(());
             }
             TimeVerb::Remove { number } => return self.remove(number).await,
@@ -81,6 +99,47 @@ impl Editor<'_> {
         Ok(())
     }
 
+    /// Only a hint, so it does not fail.
+    async fn warn_of_lost_speakers(&mut self, times: &[wire::WeeklyTime]) {
+        if times.iter().all(|time| time.speakers.is_empty()) {
+            return;
+        }
+        let asking = self.target.cluster.ask("your speakers", async |node, _| {
+            node.speakers().list(wire::ListSpeakersRequest {}).await
+        });
+        let Ok(list) = asking.await else { return };
+        for time in times.iter().filter(|time| !time.off) {
+            let lost =
+                time.speakers.iter().filter(|it| list.house.iter().all(|own| own.id != it.id));
+            for speaker in lost {
+                let name = text::clean(&speaker.name);
+                let id = time.id;
+                self.output
+                    .warn(&format!("time {id} can't play on {name}, which you may no longer use"));
+            }
+        }
+    }
+
+    /// The id of the music that words stand for.
+    async fn music(&self, words: &str) -> Result<String, Failure> {
+        if !stations::is_id(words) {
+            let mut catalog = Catalog::of(self.options, &self.target)?;
+            let failure = match catalog.best_match(words, "").await {
+                Ok(row) => return Ok(row.id),
+                Err(failure) => failure,
+            };
+            if failure.code() != ErrorCode::ItemUnknown {
+                return Err(failure);
+            }
+            let found = stations::matching(self.options, &mut catalog.cluster, words).await;
+            if found.unwrap_or_default().is_empty() {
+                return Err(failure);
+            }
+        }
+        let message = "a schedule can't start a station; choose a playlist, an album or a song";
+        Err(Failure::refused(ErrorCode::Invalid, message))
+    }
+
     async fn start(&self, args: StartArgs) -> Result<wire::WeeklyTime, Failure> {
         let words = args.words.join(" ");
         let list = if words.is_empty() && (args.all || args.shuffle) {
@@ -88,7 +147,7 @@ impl Editor<'_> {
         } else if words.is_empty() || words == LIKES || is_id(&words) {
             words
         } else {
-            Catalog::of(self.options, &self.target)?.best_match(&words, "").await?.id
+            self.music(&words).await?
         };
         let by_name = |name| wire::ScheduledSpeaker { id: String::new(), name };
         Ok(wire::WeeklyTime {

@@ -62,7 +62,7 @@ pub enum RuleVerb {
     /// Lift a ban
     #[command(allow_missing_positional = true, after_help = "Example:\n  jam unban sam")]
     Unban(MemberArgs),
-    /// Close a room permanently, with its queue, history and invites
+    /// Close a room permanently, with its queue, history, invites and schedule
     #[command(
         after_help = "Example:\n  jam close \"Friday night\"\n\nThis can't be undone, and jam does not ask for confirmation."
     )]

@@ -125,14 +125,23 @@ pub(crate) struct StartArgs {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum Days {
+    #[value(alias = "monday")]
     Mon,
+    #[value(alias = "tuesday")]
     Tue,
+    #[value(alias = "wednesday")]
     Wed,
+    #[value(alias = "thursday")]
     Thu,
+    #[value(alias = "friday")]
     Fri,
+    #[value(alias = "saturday")]
     Sat,
+    #[value(alias = "sunday")]
     Sun,
+    #[value(alias = "mon-fri")]
     Weekdays,
+    #[value(alias = "sat-sun")]
     Weekends,
     Daily,
 }

@@ -14,6 +14,7 @@ use serde_json::Value;
 use super::current::live_named;
 use super::{Edit, Editor, edit_json, nothing_current, song_of};
 use crate::commands::View;
+use crate::commands::schedule;
 use crate::error::Failure;
 use crate::print::text;
 
@@ -109,9 +110,14 @@ impl Editor<'_> {
     /// `jam close`
     pub(in crate::commands) async fn close(&mut self) -> Result<(), Failure> {
         // An operator may close a room without being allowed to look at it.
+        let scheduled = schedule::describe(self.options, &self.target).await;
         let settled = self.send("close", &Command::Close).await?;
         self.target.closed();
         self.show(&settled, format!("closed the room {}", self.target.room));
+        if !scheduled.is_empty() {
+            self.output.warn("its schedule was deleted too; set again what you still need:");
+            scheduled.iter().for_each(|line| self.output.warn(line));
+        }
         Ok(())
     }
 }

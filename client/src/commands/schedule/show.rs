@@ -8,13 +8,20 @@ use crate::print::{dates, text};
 
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 
-pub(super) fn all(schedule: &RoomSchedule, output: Output) {
-    let RoomSchedule { times, announcements, misses, wall_text } = schedule;
+/// All that is set up.
+pub(super) fn lines(schedule: &RoomSchedule) -> Vec<String> {
+    let RoomSchedule { times, announcements, wall_text, .. } = schedule;
     let mut lines: Vec<String> = times.iter().map(time).collect();
     lines.extend(announcements.iter().map(announcement));
     if !wall_text.is_empty() {
         lines.push(format!("the wall says: {}", text::clean(wall_text)));
     }
+    lines
+}
+
+pub(super) fn all(schedule: &RoomSchedule, output: Output) {
+    let misses = &schedule.misses;
+    let mut lines = lines(schedule);
     lines.extend(misses.iter().map(miss));
     if lines.is_empty() {
         lines.push("nothing is scheduled; `jam schedule --help` has examples".to_owned());

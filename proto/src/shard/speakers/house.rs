@@ -33,11 +33,19 @@ impl Shard {
         times: Times,
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
+        let record = self.usable_speaker(person, speaker)?;
+        let take_over = record.owner_id() == person;
+        let is_elsewhere = self.room_played_by(record).is_some_and(|it| it.code() != room);
+        if !take_over && is_elsewhere && self.is_busy_for(person, record) {
+            let user = self.speaker_user_name(record.holder());
+            let message = format!("{user} was using it, and only its owner's times take it over");
+            return Err(Rejection::other(ErrorCode::NotAllowed, message));
+        }
         let send = SendSoundRequest {
             speaker: speaker.to_owned(),
             room: room.to_string(),
             also: true,
-            take_over: self.usable_speaker(person, speaker)?.owner_id() == person,
+            take_over,
             request: String::new(),
         };
         let level = AdjustSpeakerRequest {

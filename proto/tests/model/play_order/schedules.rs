@@ -83,6 +83,7 @@ fn a_date_fires_once_even_if_leaders_disagree_on_its_instant() {
     assert_eq!(jam.schedule(ANN, Kind::Fire(jam.occurrence()), DUE), Err(ErrorCode::Invalid));
     assert_eq!(jam.fire(600), Ok(()));
     assert!(!jam.room().is_playing());
+    assert_eq!(jam.room().last_action().map(|last| last.by.name()), Some("the schedule"));
 
     assert_eq!(jam.send(ANN, Command::Play { entry: jam.entry() }), Ok(()));
     let again = log::FireTime { due_unix: DUE + 3600, ..jam.occurrence() };

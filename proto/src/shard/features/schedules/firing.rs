@@ -22,6 +22,8 @@ use crate::wire::v1::{MissedTime, WeeklyTime};
 const SETTLED_DATES_MAX: usize = 32;
 const MISSES_MAX: usize = 20;
 const REASON_CHARS_MAX: usize = 400;
+/// The name in a scheduled pause, which tells listeners why the room is silent.
+const PAUSER: &str = "the schedule";
 const TOO_LATE: &str =
     "it was over ten minutes late; the server may have been off, asleep or without a majority";
 
@@ -110,7 +112,8 @@ fn perform(
     let Act { code, by, times } = act;
     let action = Action::of(time)?;
     if action == Action::Pause {
-        return send(shard, &Command::Pause { entry: None }, act, applied).map(|()| Vec::new());
+        let pause = Act { by: &Author::from(PAUSER), ..act };
+        return send(shard, &Command::Pause { entry: None }, pause, applied).map(|()| Vec::new());
     }
     // A start opens the requests that the last song has closed.
     let party = ChangeParty { room: code.to_string(), now_unix, kind: None };
