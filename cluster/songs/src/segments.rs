@@ -43,6 +43,8 @@ pub struct Segments {
     decoded: Arc<Decoded>,
     /// With the bytes that they are of.
     opened: Mutex<LruCache<Rendition, (ContentHash, Arc<Pack>)>>,
+    /// How often each song was cut without a pack. It outlasts `opened`, which many rooms overflow.
+    cuts: Mutex<LruCache<TrackId, u64>>,
     /// Only one at a time makes a pack of a certain song.
     turns: [tokio::sync::Mutex<()>; TURNS],
     cutting: Semaphore,
@@ -75,6 +77,7 @@ impl Segments {
             messages: SegmentCache::new(hot_bytes_max / MESSAGES_SHARE),
             decoded: Arc::default(),
             opened: Mutex::new(LruCache::new(OPENED_MAX)),
+            cuts: Mutex::new(LruCache::unbounded()),
             turns: std::array::from_fn(|_| tokio::sync::Mutex::default()),
             cutting: Semaphore::new(CUT_AT_ONCE),
             served: counters(
@@ -123,7 +126,9 @@ impl Segments {
         match of.quality {
             Quality::Original => match self.find(of).await? {
                 Some(pack) => Ok(pack),
-                None if self.blobs.needs_pack(track.bytes) => self.make(of, track).await,
+                None if self.blobs.needs_pack(track.bytes) || self.is_cut_too_often(of, track) => {
+                    self.make(of, track).await
+                }
                 None => Ok(Pack::loose(self.cut_to_memory(of, track, 0).await?.manifest)),
             },
             Quality::Opus(_) => self.rendition(blob).await,

@@ -5,7 +5,6 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use jam_media::{Manifest, SEGMENT_BYTES_MAX};
@@ -24,8 +23,6 @@ pub struct Pack {
     offsets: Vec<u64>,
     /// `None`: the segments are cut from the original when they are needed.
     file: Option<Arc<dyn File>>,
-    /// How often that has happened.
-    cuts: AtomicU64,
 }
 
 impl Pack {
@@ -44,7 +41,7 @@ impl Pack {
         };
         let offsets = manifest.segments().iter().map(place).collect();
         let hash = blake3::hash(&wire).into();
-        Self { manifest, wire: wire.into(), hash, offsets, file, cuts: AtomicU64::new(0) }
+        Self { manifest, wire: wire.into(), hash, offsets, file }
     }
 
     /// Opens one. Blocks. `None`: this is no whole pack.
@@ -73,11 +70,6 @@ impl Pack {
     /// Whether the segments are in no file.
     pub(crate) fn is_uncached(&self) -> bool {
         self.file.is_none()
-    }
-
-    /// Notes that the song is cut once more, and returns how often it was before.
-    pub(crate) fn count_cut(&self) -> u64 {
-        self.cuts.fetch_add(1, Ordering::Relaxed)
     }
 
     /// What it is.

@@ -1,6 +1,6 @@
 //! Cuts the originals that are here into memory or into packs, when somebody asks for them.
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 
 use bytes::Bytes;
 use jam_media::Manifest;
@@ -16,6 +16,7 @@ use crate::packs::{CutError, Pack, Rendition, cut, cut_into};
 const SONGS_IN_MEMORY: u64 = 3;
 /// A song gets a pack once it has been cut for this many plays from start to end.
 const PASSES_WITHOUT_PACK: u64 = 3;
+const COUNTED_SONGS_MAX: usize = 8192;
 
 /// The result of a cut that wrote nothing.
 pub(super) struct InMemory {
@@ -71,8 +72,7 @@ impl Segments {
         if let Some(bytes) = self.cache.find(of, index, &hash) {
             return Ok(bytes);
         }
-        let cuts_for_one_pass = track.bytes.div_ceil(self.kept_bytes_max());
-        if loose.count_cut() == PASSES_WITHOUT_PACK * cuts_for_one_pass {
+        if self.is_cut_too_often(of, &track) {
             let pack = Arc::new(self.make(of, &track).await?);
             self.lock_opened().put(of, (of.track.into(), pack));
         }
@@ -115,6 +115,21 @@ impl Segments {
             self.cache.keep(of, number, hash, bytes);
         }
         Ok(InMemory { manifest, first })
+    }
+
+    /// Counts one more cut of a song. After a `true` it counts afresh, since the disk may have no room for the pack.
+    pub(super) fn is_cut_too_often(&self, of: Rendition, track: &Track) -> bool {
+        let cuts_for_one_pass = track.bytes.div_ceil(self.kept_bytes_max());
+        let mut counted = self.cuts.lock().unwrap_or_else(PoisonError::into_inner);
+        let cuts = counted.pop(&of.track).unwrap_or(0) + 1;
+        if cuts > PASSES_WITHOUT_PACK * cuts_for_one_pass {
+            return true;
+        }
+        if counted.len() == COUNTED_SONGS_MAX {
+            counted.pop_lru();
+        }
+        counted.put(of.track, cuts);
+        false
     }
 
     /// How much of one song a cut leaves in memory.

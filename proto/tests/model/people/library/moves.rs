@@ -88,6 +88,7 @@ fn a_split_off_folder_is_still_copied_and_a_single_move_changes_nothing() {
 #[test]
 fn a_budget_that_fits_the_disk_never_overrides_the_operators() {
     let mut catalog = Catalog::new();
+    catalog.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::COLLECTION.0 }));
     let budget = |catalog: &Catalog| catalog.0.shard.library().copy_budget_bytes();
     catalog.does(NODE, folder(Folder::DefaultBudget(5)));
     assert_eq!(budget(&catalog), 5);
