@@ -1,8 +1,5 @@
 //! Songs that take long to prepare.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
-
 use bytes::Bytes;
 use futures_util::stream;
 use jam_proto::command::{Command, RoomCommand};
@@ -14,6 +11,8 @@ use jam_proto::wire::v1::songs_client::SongsClient;
 use jam_proto::wire::v1::{
     HaveRequest, OpenSessionRequest, Preparation, QueueRequest, UploadChunk, UploadStart,
 };
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 
 use super::disk::Fault;
 use super::folder::Music;
@@ -21,11 +20,11 @@ use super::node::Node;
 use crate::cluster::{channel, wait};
 use crate::figures::figure;
 
-fn metrics(node: &Node) -> String {
-    let mut stream = TcpStream::connect(&node.address).expect("a node");
-    stream.write_all(b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n").expect("sent");
+async fn metrics(node: &Node) -> String {
+    let mut stream = TcpStream::connect(&node.address).await.expect("a node");
+    stream.write_all(b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n").await.expect("sent");
     let mut page = String::new();
-    stream.read_to_string(&mut page).expect("a page");
+    stream.read_to_string(&mut page).await.expect("a page");
     page
 }
 
@@ -69,7 +68,7 @@ async fn a_slow_copy_is_answered_with_progress_until_its_song_is_queued() {
     assert_eq!((queued.entry, queued.frames), (1, 8000));
 
     // Each answer with progress has taken a second.
-    let page = metrics(&node);
+    let page = metrics(&node).await;
     let sounded = |name: &str| figure(&page, &format!("jam_choice_to_sound_seconds_{name}"));
     assert_eq!(sounded("count{outcome=\"sounded\"}"), Some(1.0), "{page}");
     assert_eq!(sounded("bucket{outcome=\"sounded\",le=\"1\"}"), Some(0.0), "{page}");
