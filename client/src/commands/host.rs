@@ -80,7 +80,7 @@ pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failu
 /// Opens the data folder, after a recovery or a restore if one was asked for.
 async fn prepare(typed: &Options, args: &mut HostArgs) -> Result<Folder, Failure> {
     let path = defaults::path(typed, args)?;
-    folder::resolve_public_url(&path, args);
+    folder::resolve_remembered(&path, args);
     let folder = match &args.restore {
         Some(backup) => restore::run(typed, args, backup, &path).await?,
         None if args.recover => recover::run(typed, args, &path).await?,

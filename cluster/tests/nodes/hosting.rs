@@ -256,6 +256,24 @@ async fn the_public_url_is_remembered_until_it_is_cleared() {
 }
 
 #[tokio::test]
+async fn an_allowed_host_is_remembered_until_it_is_cleared() {
+    let ann = Home::new("ann");
+    // It hangs up on each request, so the station fails either way.
+    let radio = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = radio.local_addr().expect("an address");
+    std::thread::spawn(move || radio.incoming().for_each(drop));
+    let allow = format!("--allow-fetch={address}");
+    for (words, is_allowed) in
+        [(vec![&*allow], true), (vec![], true), (vec!["--allow-fetch=none"], false)]
+    {
+        let _host = ann.silent(&words).await;
+        let refusal = ann.jam(&["live", &format!("http://{address}/")]);
+        let message = text(&refusal["error"]["message"]);
+        assert_eq!(!message.contains("--allow-fetch"), is_allowed, "{words:?}: {message}");
+    }
+}
+
+#[tokio::test]
 async fn each_ban_leaves_one_new_link_that_the_host_shows_too() {
     let ann = Home::new("ann");
     let (_host, first) = ann.silent(&[]).await;

@@ -70,7 +70,7 @@ pub(crate) struct HostArgs {
     /// A URL at which people reach this machine, such as http://nas.lan:7700; links use the first one, and `none` clears them [default: those of the last run]
     #[arg(long, value_name = "URL", value_delimiter = ',', value_parser = public_url)]
     pub public_url: Vec<String>,
-    /// Let accounts make this machine fetch from a private or local host, such as a radio server on the LAN
+    /// Let accounts make this machine fetch from a private or local host, such as a radio server on the LAN; `none` clears them [default: those of the last run]
     #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = jam_fetch::address::parse_allowed)]
     pub allow_fetch: Vec<String>,
     /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the system's device]

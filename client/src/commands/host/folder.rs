@@ -77,7 +77,7 @@ pub(super) struct State {
     pub last_run: Option<LastRun>,
 }
 
-/// The flags that `--recover` carries over. Every start carries over `public_url`.
+/// The flags that `--recover` carries over. Every start carries over `public_url` and `allow_fetch`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct LastRun {
     pub listen: SocketAddr,
@@ -86,12 +86,14 @@ pub(super) struct LastRun {
     output: Option<String>,
     host: Option<String>,
     public_url: Vec<String>,
+    #[serde(default)]
+    allow_fetch: Vec<String>,
 }
 
 impl LastRun {
     pub fn of(args: &HostArgs, listen: SocketAddr) -> Self {
-        let HostArgs { output, host, public_url, .. } = args.clone();
-        Self { listen, has_listen: args.has_listen, output, host, public_url }
+        let HostArgs { output, host, public_url, allow_fetch, .. } = args.clone();
+        Self { listen, has_listen: args.has_listen, output, host, public_url, allow_fetch }
     }
 
     pub fn fill_in(&self, args: &mut HostArgs) {
@@ -105,14 +107,18 @@ impl LastRun {
     }
 }
 
-/// Without `--public-url`, those of the last run apply. `none` clears them.
-pub(super) fn resolve_public_url(path: &Path, args: &mut HostArgs) {
-    if args.public_url.is_empty()
-        && let Some(last_run) = read_state(path).ok().flatten().and_then(|it| it.last_run)
-    {
-        args.public_url = last_run.public_url;
+/// Without `--public-url` or `--allow-fetch`, the values of the last run apply. `none` clears them.
+pub(super) fn resolve_remembered(path: &Path, args: &mut HostArgs) {
+    if let Some(last_run) = read_state(path).ok().flatten().and_then(|it| it.last_run) {
+        if args.public_url.is_empty() {
+            args.public_url = last_run.public_url;
+        }
+        if args.allow_fetch.is_empty() {
+            args.allow_fetch = last_run.allow_fetch;
+        }
     }
     args.public_url.retain(|url| url != "none");
+    args.allow_fetch.retain(|host| host != "none");
 }
 
 /// A Subsonic server, without its password.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use jam_proto::room::LastAction;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::sources_client::SourcesClient;
@@ -183,7 +184,7 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
         target.cluster.extend(party.user.deadline);
     } else if view.room.is_sounding() {
         return Ok(true);
-    } else if is_paused_by_hand(&view) && !party.folder.state().resumes {
+    } else if view.room.stopped().is_some_and(is_on_purpose) && !party.folder.state().resumes {
         remark(&party.user, "paused; `jam play` starts the music").await;
         return Ok(true);
     }
@@ -194,9 +195,9 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
     Ok(true)
 }
 
-/// The cluster also pauses a room by itself, when nobody listens.
-fn is_paused_by_hand(view: &View) -> bool {
-    view.room.stopped().is_some_and(|action| action.by.id().is_some())
+/// By a person or by the room's schedule. The cluster also pauses a room by itself, when nobody listens.
+fn is_on_purpose(pause: &LastAction) -> bool {
+    !pause.by.name().is_empty()
 }
 
 /// What `jam host DIR` needs to open this party, and not another one on this machine.
@@ -241,4 +242,17 @@ pub(super) async fn status(admin: &Options) -> Result<wire::LibraryStatus, Failu
         node.service(SourcesClient::new).status(wire::LibraryStatusRequest {}).await
     });
     asked.await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scheduled_pause_outlasts_a_restart_and_an_idle_one_does_not() {
+        use jam_proto::room::Action;
+        let pause = |name: &str, what| LastAction { by: name.into(), what, at: Default::default() };
+        assert!(is_on_purpose(&pause("the schedule", Action::Paused)));
+        assert!(!is_on_purpose(&pause("", Action::PausedNobodyListening)));
+    }
 }
