@@ -14,7 +14,7 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::catalog::{Catalog, is_id};
-use super::{once, stations};
+use super::{View, once, stations};
 use crate::cli::target::Target;
 use crate::cli::{Options, ScheduleVerb, StartArgs, TimeVerb, When};
 use crate::error::Failure;
@@ -96,6 +96,10 @@ impl Editor<'_> {
         let saved = times.into_iter().find(|time| time.id == reply.id);
         let saved = saved.unwrap_or(wire::WeeklyTime { id: reply.id, ..Default::default() });
         self.output.show(|| json!(saved), || show::time(&saved));
+        // The default room may not be the one that the user has in mind.
+        if let Ok(view) = View::of(&mut self.target).await {
+            self.output.remark(&format!("saved in {}", text::clean(view.room.name())));
+        }
         Ok(())
     }
 
@@ -212,7 +216,13 @@ impl Editor<'_> {
         let saved = saved.unwrap_or(wire::Announcement { id: reply.id, ..Default::default() });
         self.output.show(|| json!(saved), || show::announcement(&saved));
         if next {
-            self.output.remark("it is next in the queue");
+            let view = View::of(&mut self.target).await.ok();
+            let waits = view.is_some_and(|view| view.room.current_live().is_some());
+            self.output.remark(if waits {
+                "it waits for the live sound; `jam skip` ends that"
+            } else {
+                "it is next in the queue"
+            });
         }
         Ok(())
     }

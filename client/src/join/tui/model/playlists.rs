@@ -150,6 +150,8 @@ impl Model {
             View::Queue => {
                 self.queue.selected().map(|entry| of_track(entry.track)).into_iter().collect()
             }
+            // The current song only waits.
+            _ if self.room().is_some_and(|room| room.current_live().is_some()) => Vec::new(),
             _ => self.sounding().entry.map(|entry| of_track(entry.track)).into_iter().collect(),
         };
         if ids.is_empty() {
