@@ -80,7 +80,9 @@ class Maloja:
 
     def scrobbles(self) -> list[tuple[int, str, str]]:
         """The time, first artist and title of each, oldest first."""
-        listed = self.get("scrobbles")["list"]
+        answer = self.get("scrobbles")
+        assert "list" in answer, answer
+        listed = answer["list"]
         return sorted((it["time"], it["track"]["artists"][0], it["track"]["title"]) for it in listed)
 
     def serve_lastfm(self, on_exit: OnExit) -> str:

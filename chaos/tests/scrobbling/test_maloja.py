@@ -75,9 +75,10 @@ class Scrobbling(unittest.TestCase):
         self.shows(sent=1)
 
         self.maloja.stop()
-        # Maloja keeps one song for each second.
-        self.play(1, 0)
-        expected += [self.play(1, 100), self.play(0, 200)]
+        expected += [self.play(1, 100)]
+        # Maloja keeps one song for each second. Refusing a song that is new to it would break its own lists.
+        self.play(0, 100)
+        expected += [self.play(0, 200)]
         self.shows(state="delayed", waiting=3)
         self.maloja.start()
         self.shows(state="connected", sent=3, rejected=1, waiting=0)
