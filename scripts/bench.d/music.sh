@@ -22,6 +22,13 @@ bench_laptop() {
     run_python laptop "$@"
 }
 
+benchmark writes "bytes that a lone jam host writes for each byte of a new song; needs root" --songs 1 --song-secs 3
+bench_writes() {
+    install ffmpeg e2fsprogs
+    programs
+    run_python writes "$@"
+}
+
 benchmark mix "from the choice of an unplayed three-hour MP3 to sound, from the library and as an upload" --minutes 2
 bench_mix() {
     install ffmpeg
