@@ -35,7 +35,7 @@ after(() => Promise.all([browser?.close(), server.remove()]));
 
 test('times from the page and the terminal are one schedule', async () => {
   await ann.tap('#add-time');
-  await ann.tap('.days button', 'Friday');
+  await ann.tap('.days button', 'Fri');
   await shoot(ann, 'schedule-time');
   await ann.tap('#submit');
   await ann.says('#times', '07:00 Mon, Tue, Wed, Thu');

@@ -68,7 +68,7 @@ function dayButtons(days) {
       element.ariaPressed = `${days.has(day)}`;
     };
     /** @type {HTMLButtonElement} */
-    const element = button(name.slice(0, 3), flip, { ariaLabel: name, ariaPressed: `${days.has(day)}` });
+    const element = button(name.slice(0, 3), flip, { title: name, ariaPressed: `${days.has(day)}` });
     return element;
   });
   return h('div', { className: 'chips days', role: 'group', ariaLabel: 'Days' }, buttons);

@@ -33,7 +33,7 @@ export function stationRow(station, again) {
     'row',
     h(
       'button',
-      { className: 'main', ariaLabel: `Play ${name}`, onclick: () => attempt(() => play(station)) },
+      { className: 'main', title: 'Play', onclick: () => attempt(() => play(station)) },
       cover({ type: 'mix', id, title: name }),
       lines(name, 'Radio station', hostOf(station.url)),
     ),
