@@ -1,4 +1,4 @@
-"""The bytes that a lone `jam host` writes to its own ext4 device for each byte of the new songs that it plays. Needs root."""
+"""Bytes that a lone `jam host` writes to an ext4 device for each byte of the new songs that it plays. Needs root."""
 
 import argparse
 import json
