@@ -20,7 +20,10 @@ async fn nodes_that_have_all_moved_find_each_other_by_their_flags() {
         assert!(cluster.stop(node), "node {node} ends well");
     }
     cluster.move_all();
-    for node in 1..=3 {
+    // The node with the shortest log finds the others before they look for anybody.
+    cluster.run(1);
+    wait("its search", async || cluster.log(1).contains("Connection refused").then_some(())).await;
+    for node in 2..=3 {
         cluster.run(node);
     }
     let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;

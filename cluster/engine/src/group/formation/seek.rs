@@ -2,7 +2,7 @@
 //!
 //! A member that has moved notifies the leader ([`super::moved`]), and the leader commits its new address. But an election needs
 //! a majority that can reach each other, which the membership alone can't provide if all nodes have moved. So a node that hears
-//! no majority tries the addresses in its flags. The node that answers there is accepted as the member only if it has that
+//! no leader tries the addresses in its flags. The node that answers there is accepted as the member only if it has that
 //! member's data folder.
 //!
 //! Nodes that joined by token have no `--peers`. While there is no leader, each announces its own address to every address that
@@ -18,10 +18,10 @@ use tokio::time::{Instant, timeout};
 
 use super::GroupConfig;
 use crate::disk::identity::Identity;
-use crate::raft::contact;
 use crate::raft::handle::PacedHandle;
 use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::types::PeerNode;
+use crate::raft::{contact, reach};
 use crate::task::poll;
 
 /// The interval between rounds of searching.
@@ -57,9 +57,11 @@ impl Seeker {
 
     fn candidates(&self, handle: &PacedHandle) -> Vec<AddressCandidate> {
         let claims = std::mem::take(&mut handle.address_hints.lock().claims);
-        let lacks_majority = handle.lacks_majority();
+        // Hearing a majority is not enough: it may consist of a node that has found this one, and whose log is too short to lead.
+        let silent = handle.heard.silent_for(Instant::now()).duration();
+        let lacks_leader = silent >= reach::timeout(handle.election_max());
         let candidates = handle.latest_members().into_iter().filter_map(|(id, member)| {
-            let flag = self.config.peers.get(&member.place).filter(|_| lacks_majority);
+            let flag = self.config.peers.get(&member.place).filter(|_| lacks_leader);
             let candidate = claims.get(&member.place).or(flag)?.clone();
             let current = handle.peer_address(id, &member.addresses.peers);
             (self.own.node != Some(id) && candidate != current).then_some(AddressCandidate {
