@@ -16,13 +16,15 @@ async fn nodes_that_have_all_moved_find_each_other_by_their_flags() {
         cluster.status(1).await.ok().filter(|status| status.level >= 2).map(drop)
     })
     .await;
-    for node in 1..=3 {
+    assert!(cluster.stop(1), "node 1 ends well");
+    create(&cluster, &mut session, 2).await;
+    for node in 2..=3 {
         assert!(cluster.stop(node), "node {node} ends well");
     }
     cluster.move_all();
     // The node with the shortest log finds the others before they look for anybody.
     cluster.run(1);
-    wait("its search", async || cluster.log(1).contains("Connection refused").then_some(())).await;
+    wait("its search", async || cluster.log(1).contains("no leader is known").then_some(())).await;
     for node in 2..=3 {
         cluster.run(node);
     }
