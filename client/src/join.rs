@@ -143,7 +143,8 @@ pub(crate) async fn play_offline(
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
     let memory = DeviceMemory::open(options, "", args.volume)?;
     let args = &JoinArgs { volume: memory.get().volume, ..args.clone() };
-    let (config, output) = (player_config(spec.clone(), args, options.trims()?), options.output());
+    let config = player_config(spec.clone(), args, options.trims()?);
+    let output = options.output();
     let mut player = OfflinePlayer::start(options.author()?, config, downloaded, queue)?;
     player.player.set_channel(memory.get().channel);
     player.claim =

@@ -316,7 +316,8 @@ fn current_lines(view: &View, order: Option<&wire::OrderPage>) -> String {
     match (&sounding.entry, why_silent(view, order)) {
         (Some(entry), why) => {
             let mark = if sounding.playing { "▶" } else { "⏸" };
-            let (at, length) = (text::clock(sounding.position), text::clock(entry.length()));
+            let at = text::clock(sounding.position);
+            let length = text::clock(entry.length());
             out += &format!(
                 "{mark} {}  {at} / {length}  {}\n",
                 text::entry_song(entry),
