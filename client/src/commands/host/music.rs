@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jam_proto::room::LastAction;
+use jam_proto::room::{Action, LastAction};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::sources_client::SourcesClient;
@@ -195,9 +195,9 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
     Ok(true)
 }
 
-/// By a person or by the room's schedule. The cluster also pauses a room by itself, when nobody listens.
+/// The cluster pauses a room by itself only when nobody listens. A pause without a name is one that outlasted live sound.
 fn is_on_purpose(pause: &LastAction) -> bool {
-    !pause.by.name().is_empty()
+    pause.what != Action::PausedNobodyListening
 }
 
 /// What `jam host DIR` needs to open this party, and not another one on this machine.
@@ -249,10 +249,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_scheduled_pause_outlasts_a_restart_and_an_idle_one_does_not() {
-        use jam_proto::room::Action;
+    fn every_pause_but_an_idle_one_outlasts_a_restart() {
         let pause = |name: &str, what| LastAction { by: name.into(), what, at: Default::default() };
         assert!(is_on_purpose(&pause("the schedule", Action::Paused)));
+        assert!(is_on_purpose(&pause("", Action::Paused)), "live sound has ended by itself");
         assert!(!is_on_purpose(&pause("", Action::PausedNobodyListening)));
     }
 }
