@@ -63,8 +63,10 @@ impl FeatureLevel {
     pub const LIVE: Self = Self(17);
     /// Scrobbling, smart playlists and the details of artists.
     pub const COLLECTION: Self = Self(17);
+    /// The last song follows an announcement that is playing, and the events of a weekly time name the schedule.
+    pub const SCHEDULED: Self = Self(18);
     /// The highest that this build knows.
-    pub const CURRENT: Self = Self(17);
+    pub const CURRENT: Self = Self(18);
 }
 
 impl fmt::Display for FeatureLevel {
