@@ -294,6 +294,18 @@ impl Order {
         self.picks.clear();
     }
 
+    /// As [`Self::clear`], but one waiting row stays.
+    pub(crate) fn clear_except(&mut self, id: RowId) {
+        let current = self.current.take();
+        // A current song outlasts a clear, also if it is from the list.
+        self.begin(id);
+        self.mark_automatic();
+        self.clear();
+        self.defer_current();
+        self.current = current;
+        self.switch = None;
+    }
+
     /// Brings back what [`Self::clear`] took from `cleared`, ahead of what was requested since.
     pub(crate) fn restore(&mut self, cleared: &Self) -> Result<(), Rejection> {
         if self.requests.len() + cleared.requests.len() > QUEUE_ENTRIES_MAX {

@@ -55,7 +55,8 @@ impl OrderNotices {
         for (event, mut words, _) in self.waiting.drain(..due) {
             match event.kind {
                 EventKind::Cleared if is_closed => continue,
-                EventKind::Enqueued { .. } if was_closed => continue,
+                // A last song that follows an announcement gets a new entry.
+                EventKind::Enqueued { .. } if was_closed || is_closed => continue,
                 _ => {}
             }
             if let EventKind::Enqueued { entry, .. } = &event.kind

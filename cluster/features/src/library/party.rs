@@ -68,7 +68,8 @@ impl Party for PartyService {
         let (now, is_inside) = (self.changes.clock.now(), who.may_enter(&code));
         let room =
             self.changes.group.read(|state| state.room(&code).filter(|_| is_inside).cloned());
-        let entry = room.and_then(|room| room.at(now.max(room.last_effective())).entry);
+        let head = room.map(|room| room.queue_head_at(now.max(room.last_effective()), 2));
+        let entry = head.into_iter().flatten().find(|entry| !entry.added_by.is_announcement());
         let (title, artist) =
             entry.map(|it| (it.title.clone(), it.artist.clone())).unwrap_or_default();
         Ok(Response::new(wire::LastSongReply { changed, title, artist }))

@@ -7,7 +7,7 @@ mod recap;
 mod set_list;
 mod table;
 
-use self::recap::make_recap;
+use self::recap::{make_recap, next_song};
 pub(in crate::shard) use self::table::Evenings;
 use self::table::edit_evening;
 use super::export::{Field, Value};
@@ -159,14 +159,19 @@ fn close_requests(
         return Err(Rejection::other(ErrorCode::Unavailable, message));
     }
     let repeat = shard.rooms[code].repeat().to_wire();
-    let recap = make_recap(shard, code, called_unix, times);
+    let mut recap = make_recap(shard, code, called_unix, times);
     // Cancelling undoes this clear, and no earlier one.
     shard.features.orders.cleared.remove(code);
-    let mut events = Vec::new();
-    for command in [Command::Clear, Command::Repeat { repeat: Repeat::Off }] {
-        // No room refuses these.
-        events.extend(shard.edit(code, &command, by, times).unwrap_or_default());
-    }
+    // No room refuses a clear, or the end of repeat.
+    let mut events = match shard.clear_after_announced_song(act) {
+        Some(events) => {
+            recap.songs.extend(next_song(shard, code, times));
+            events
+        }
+        None => shard.edit(code, &Command::Clear, by, times).unwrap_or_default(),
+    };
+    let repeat_off = Command::Repeat { repeat: Repeat::Off };
+    events.extend(shard.edit(code, &repeat_off, by, times).unwrap_or_default());
     edit_evening(shard, code, |evening| {
         evening.last_song = Some(log::StoredLastSong { called_unix, repeat });
         evening.earlier_recap = evening.recap.replace(recap);

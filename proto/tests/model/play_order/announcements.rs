@@ -21,7 +21,7 @@ const REFUSED: Answer = Err(ErrorCode::NotAllowed);
 
 /// Songs 1 to 5 are an album, and so are 6 to 8.
 fn quiet_room() -> Jam {
-    let mut jam = Jam::at_level(FeatureLevel::HOUSE, &[5, 3]);
+    let mut jam = Jam::at_level(FeatureLevel::SCHEDULED, &[5, 3]);
     let id = track(CLIP).to_wire();
     let track = Some(Track { id, frames: 10, sample_rate: 1, bytes: 10, ..Track::default() });
     jam.apply(Op::RegisterTrack(log::RegisterTrack { track, holders: Vec::new() }));
@@ -174,7 +174,38 @@ fn an_announcement_is_no_play_and_is_not_in_the_recap() {
     assert_eq!(Vec::from_iter(plays.iter().map(|play| play.entry)), [entries[0]]);
 
     jam.call_last_song(1000);
+    assert_eq!(jam.listen(9), [CLIP, 2]);
     let recap = jam.shard.recap_seen_by(&User::new(None, ANN), &code()).expect("her room");
     let (_, songs) = recap.expect("a recap");
-    assert_eq!(Vec::from_iter(songs.iter().map(|song| song.item)), [1]);
+    assert_eq!(Vec::from_iter(songs.iter().map(|song| song.item)), [1, 2]);
+}
+
+#[test]
+fn the_song_after_an_announcement_is_the_last_and_a_cancellation_does_not_repeat_it() {
+    for (requests, expected) in [(vec![], [2, 3, 4]), (vec![6, 7], [6, 7, 2])] {
+        let mut jam = party();
+        for song in requests {
+            jam.does(CAT, Control::Request(vec![song], false));
+        }
+        assert_eq!(jam.schedule(ANN, clip(CLIP, None), 0), Ok(()));
+        jam.end_song();
+        jam.call_last_song(1000);
+        jam.restart();
+        assert_eq!(jam.queued(9), [expected[0]]);
+
+        jam.end_song();
+        jam.set_requests_closed(false, 1010);
+        assert_eq!(jam.listen(3), expected);
+    }
+}
+
+#[test]
+fn the_song_that_waits_for_a_station_is_the_last_also_during_an_announcement() {
+    let mut jam = party();
+    jam.go_live(ANN, "station");
+    assert_eq!(jam.schedule(ANN, clip(CLIP, None), 0), Ok(()));
+    assert_eq!(jam.waiting_at().0, Some(CLIP));
+    jam.call_last_song(1000);
+    assert_eq!(jam.room().live(), None);
+    assert_eq!(jam.listen(9), [CLIP, 1]);
 }

@@ -39,7 +39,11 @@ impl Jam {
     }
 
     pub fn call_last_song(&mut self, now_unix: i64) {
-        let kind = Some(log::change_party::Kind::LastSong(true));
+        self.set_requests_closed(true, now_unix);
+    }
+
+    pub fn set_requests_closed(&mut self, closes: bool, now_unix: i64) {
+        let kind = Some(log::change_party::Kind::LastSong(closes));
         let change = log::ChangeParty { room: code().to_string(), now_unix, kind };
         assert_eq!(self.ask(ANN, Library::ChangeParty(change)), Ok(()));
     }

@@ -112,6 +112,17 @@ pub(super) fn make_recap(
     recap_of(room.name(), called_unix, songs)
 }
 
+/// The song behind the current entry, as if both played to their ends.
+pub(super) fn next_song(shard: &Shard, code: &RoomCode, times: Times) -> Option<SetListSong> {
+    let room = &shard.rooms[code];
+    let at = times.effective_in(room);
+    let queue = room.queue_head_at(at, 2);
+    let [current, next] = queue.as_slice() else { return None };
+    let began = at + (current.length() - room.at(at).position);
+    let ended = Some((began + next.length()).0);
+    Some(SetListSong { ended, ..set_list_song(shard, code, next, began) })
+}
+
 /// A recap may outlast the playlists that were played, so it does not name them.
 fn recap_of(name: &str, called_unix: i64, mut songs: Vec<SetListSong>) -> StoredRecap {
     songs.iter_mut().for_each(|song| song.list.clear());

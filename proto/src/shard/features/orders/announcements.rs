@@ -7,8 +7,9 @@ use super::entries::Cause;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
-use crate::event::{Event, Repeat, Song};
+use crate::event::{Event, EventKind, Repeat, Song};
 use crate::ids::{RoomCode, TrackId};
+use crate::level::FeatureLevel;
 use crate::order::Row;
 use crate::shard::{Shard, Times};
 use crate::wire::log::v1::Placement;
@@ -54,6 +55,33 @@ impl Shard {
         }
         order.requests.retain(|row| !announces(row, track));
         self.store_order(order, Cause::Edit(None), act)
+    }
+
+    /// Clears all but the song that follows the current announcement. `None`: there is no such song, and nothing has changed.
+    pub(in crate::shard::features) fn clear_after_announced_song(
+        &mut self,
+        act: Act<'_>,
+    ) -> Option<Vec<Event>> {
+        if self.level < FeatureLevel::SCHEDULED {
+            return None;
+        }
+        let mut order = self.order_with_notes(act)?;
+        if !order.current.as_ref()?.by.is_announcement() {
+            return None;
+        }
+        let room = &self.rooms[act.code];
+        let is_song = |row: &Row| !row.by.is_announcement() && self.is_playable(&order, row, room);
+        let song = order.upcoming().find(is_song)?.id;
+        self.remember_cleared(act);
+        // Undoing the clear must not bring the song a second time.
+        if let Some(mut cleared) = self.features.orders.cleared.get(act.code).cloned() {
+            cleared.begin(song);
+            self.features.orders.cleared.insert(act.code, cleared);
+        }
+        order.clear_except(song);
+        let events = self.store_edit(order, Some(EventKind::Cleared), act);
+        self.follow_picks(act);
+        Some(events)
     }
 }
 
