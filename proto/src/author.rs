@@ -56,6 +56,11 @@ impl Author {
         Self::new(Some(ANNOUNCER_ID), "announcement")
     }
 
+    /// The name on what a weekly time does, which tells listeners that nobody has touched the controls.
+    pub(crate) fn schedule() -> Self {
+        Self::from("the schedule")
+    }
+
     /// Whether its entries are announcements rather than songs.
     #[doc(hidden)]
     pub fn is_announcement(&self) -> bool {

@@ -252,6 +252,11 @@ impl Shard {
         self.join_playing_album(code, &mut kind, times);
         self.follow_evening(code, &kind, times);
         self.follow_order(code, &kind, times);
+        // A weekly time takes the name of its owner off the controls, but not off entries and notes.
+        let is_control = !matches!(kind, EventKind::Enqueued { .. } | EventKind::Noted { .. });
+        let is_scheduled = times.is_scheduled && !by.is_upkeep() && !by.is_automatic();
+        let schedule = (is_scheduled && is_control).then(Author::schedule);
+        let by = schedule.as_ref().unwrap_or(by);
         let room = Arc::make_mut(self.rooms.get_mut(code).expect("the caller has found the room"));
         let before = weight::of(room);
         let mut turnover = Turnover::default();

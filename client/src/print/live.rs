@@ -98,8 +98,9 @@ pub(crate) fn upgrade_advice(listeners: &[wire::Listener]) -> Option<String> {
     (!all.is_empty()).then_some(advice)
 }
 
-/// What happened to live sound. `who` caused it.
-pub(crate) fn changed(who: &str, change: Change, live: &Live, problem: &str) -> String {
+/// What happened to live sound. `by` is empty if it only followed something else, such as the start of a list.
+pub(crate) fn changed(by: &str, change: Change, live: &Live, problem: &str) -> String {
+    let who = text::clean(by);
     let name = text::clean(&live.name);
     match (change, live.hold) {
         (Change::Started, _) if live.kind == Kind::Station => {
@@ -108,9 +109,11 @@ pub(crate) fn changed(who: &str, change: Change, live: &Live, problem: &str) -> 
         (Change::Started, _) => format!("{who} started live sound: {name}"),
         (Change::Held, Some(Hold::Idle)) => format!("paused {name}: nobody was listening"),
         (Change::Held, Some(Hold::Interrupted)) => format!("{name} goes on after the requests"),
+        (Change::Held, _) if by.is_empty() => format!("{name} is paused"),
         (Change::Held, _) => format!("{who} paused {name}"),
         (Change::Resumed, _) => format!("{name} goes on"),
-        (Change::SongDeferred, _) => format!("the song that {who} chose plays after {name}"),
+        (Change::SongDeferred, _) => format!("the chosen song plays after {name}"),
+        (Change::Ended, _) if by.is_empty() => format!("{name} has ended"),
         (Change::Ended, _) => format!("{who} ended {name}"),
         (Change::Skipped, _) => format!("{who} skipped {name}"),
         (Change::SenderGone, _) => format!("{name} has ended, because its sender is gone"),
@@ -173,6 +176,15 @@ pub(crate) mod tests {
         assert_eq!(shown("Tide\u{1b}[2J\u{202e}", "").song(), "Radio One — Tide [2J");
         assert_eq!(shown("", "").silence, None);
         assert_eq!(shown("", "it is\ndown").silence.as_deref(), Some("it is down"));
+    }
+
+    #[test]
+    fn an_end_names_only_who_has_asked_for_it() {
+        let mut room = empty_room();
+        start_station(&mut room);
+        let ended = |by| changed(by, Change::Ended, room.live().expect("it is live"), "");
+        assert_eq!(ended("ann"), "ann ended Radio One");
+        assert_eq!(ended(""), "Radio One has ended");
     }
 
     #[test]

@@ -17,6 +17,8 @@ pub(super) struct Times {
     pub audible: SharedTime,
     /// The stamp by which things expire: see [`Shard::aged`].
     pub aged: SharedTime,
+    /// A weekly time is firing.
+    pub is_scheduled: bool,
 }
 
 impl Times {
@@ -64,7 +66,7 @@ impl Shard {
         }
         self.last_stamp = stamp;
         let audible = within_range(entry.proposed_effective).max(stamp);
-        Times { stamp, audible, aged: self.aged(stamp) }
+        Times { stamp, audible, aged: self.aged(stamp), is_scheduled: false }
     }
 
     /// Whether a clock epoch is accepted. From level [`FeatureLevel::GUARDED`] on, it must continue or directly follow the one

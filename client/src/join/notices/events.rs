@@ -55,7 +55,7 @@ pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
             format!("{who} withdrew the vote to skip {}", song(entry))
         }
         EventKind::LiveChanged { change, live, problem } => {
-            live::changed(&who, *change, live, problem)
+            live::changed(&event.by, *change, live, problem)
         }
         EventKind::OrderChanged => "the order of the songs changed".to_owned(),
         EventKind::Noted { entry, text } => format!("{who} {}", text::noted(&song(entry), text)),

@@ -24,7 +24,7 @@ fn weekly(action: &str) -> WeeklyTime {
 
 /// An album of five songs plays, and the room has this time.
 fn with_time(time: WeeklyTime) -> Jam {
-    let mut jam = Jam::at_level(FeatureLevel::HOUSE, &[5, 3]);
+    let mut jam = Jam::at_level(FeatureLevel::SCHEDULED, &[5, 3]);
     jam.play_album(0);
     assert_eq!(jam.schedule(ANN, Kind::SaveTime(time), DUE - 60), Ok(()));
     jam
@@ -138,6 +138,8 @@ fn a_start_opens_requests_after_the_last_song_unless_it_fails() {
         assert_eq!(jam.fire_library(8), Ok(()));
         assert!(!jam.shard.are_requests_closed(&code()) && jam.room().is_playing());
         assert_eq!(jam.heard(), Some(8));
+        assert_eq!(jam.room().last_action().map(|last| last.by.name()), Some("the schedule"));
+        assert_eq!(jam.order().list().map(|list| list.by.name()), Some(ANN));
     }
 }
 

@@ -45,7 +45,7 @@ struct Update<'a> {
 impl Shard {
     /// What the leader has to do for a room: whether a fill would change its queue, and which song to copy next.
     pub fn order_needs(&self, code: &RoomCode, now: SharedTime) -> (bool, Option<ItemId>) {
-        let times = Times { stamp: now, audible: now, aged: self.aged(now) };
+        let times = Times { stamp: now, audible: now, aged: self.aged(now), is_scheduled: false };
         let act = Act { code, by: &Author::default(), times };
         let Ok(order) = self.order_for(act) else { return (false, None) };
         let mut trial = self.clone();

@@ -1,6 +1,6 @@
 //! Fires one occurrence of a weekly time, or records that it was missed.
 //!
-//! A time acts through the code that applies people's commands, in the name of the person who has saved it.
+//! A time acts through the code that applies people's commands, with the rights of the person who has saved it.
 
 use super::speakers;
 use super::times::Action;
@@ -9,11 +9,12 @@ use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::RoomCode;
+use crate::level::FeatureLevel;
 use crate::live::Kind;
 use crate::shard::answers::Sender;
 use crate::shard::features::evenings::set_last_song;
 use crate::shard::features::orders::Act;
-use crate::shard::{Applied, Shard};
+use crate::shard::{Applied, Shard, Times};
 use crate::time::SharedTime;
 use crate::wire::log::v1::{ChangeParty, FireTime, StoredTime};
 use crate::wire::v1::{MissedTime, WeeklyTime};
@@ -22,8 +23,6 @@ use crate::wire::v1::{MissedTime, WeeklyTime};
 const SETTLED_DATES_MAX: usize = 32;
 const MISSES_MAX: usize = 20;
 const REASON_CHARS_MAX: usize = 400;
-/// The name in a scheduled pause, which tells listeners why the room is silent.
-const PAUSER: &str = "the schedule";
 const TOO_LATE: &str =
     "it was over ten minutes late; the server may have been off, asleep or without a majority";
 
@@ -72,7 +71,8 @@ pub(super) fn fire(
     let has_fired = fire.failure.is_empty() && !is_late;
     let problems = if has_fired {
         let by = &shard.scheduler_of(code, &stored)?;
-        perform(shard, &time, fire, now_unix, Act { by, ..act }, applied)?
+        let times = Times { is_scheduled: shard.level >= FeatureLevel::SCHEDULED, ..times };
+        perform(shard, &time, fire, now_unix, Act { code, by, times }, applied)?
     } else if fire.failure.is_empty() {
         vec![TOO_LATE.to_owned()]
     } else {
@@ -112,7 +112,7 @@ fn perform(
     let Act { code, by, times } = act;
     let action = Action::of(time)?;
     if action == Action::Pause {
-        let pause = Act { by: &Author::from(PAUSER), ..act };
+        let pause = Act { by: &Author::schedule(), ..act };
         return send(shard, &Command::Pause { entry: None }, pause, applied).map(|()| Vec::new());
     }
     // A start opens the requests that the last song has closed.
