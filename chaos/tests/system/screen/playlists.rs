@@ -85,5 +85,7 @@ fn a_play_shows_in_the_recent_ones_and_in_the_statistics() -> Result<()> {
     ann.wait_for("the play", |text| in_order(text, &["1 of 2", "In this room/", "One"]))?;
     ann.press("\x7fj\r\r")?;
     ann.wait_for("the top songs", |text| in_order(text, &["Last 7 days", "song, 1 play"]))?;
+    ann.press("\x7f\x7fj\r")?;
+    ann.wait_for("the stations", |text| in_order(text, &["Stations", "nothing here yet"]))?;
     Ok(())
 }

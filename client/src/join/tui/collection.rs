@@ -1,4 +1,4 @@
-//! The user's own lists in the Library view: playlists, likes, recent plays and statistics.
+//! The user's own lists in the Library view: playlists, likes, recent plays, statistics and stations.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,6 +6,7 @@ use std::time::Duration;
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::playlists_client::PlaylistsClient;
 use jam_proto::wire::v1::plays_client::PlaysClient;
+use jam_proto::wire::v1::stations_client::StationsClient;
 use jam_proto::wire::v1::{self as wire, Row};
 use tokio::time::{sleep, timeout};
 use tonic::{Code, Status};
@@ -13,7 +14,7 @@ use tonic::{Code, Status};
 use super::podcasts;
 use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
-use crate::print::text;
+use crate::print::{rows, text};
 
 const DAY_SECS: i64 = 86_400;
 /// Songs, artists and genres together fit on one page.
@@ -37,6 +38,7 @@ pub(super) enum Collection {
     },
     /// Of so many days; 0: of all time.
     Top(i64),
+    Stations,
     /// The `id` of a [`wire::ListEpisodesRequest`].
     Podcasts(String),
     Menu(Vec<(&'static str, Self)>),
@@ -64,7 +66,7 @@ pub(super) struct Query {
 }
 
 impl Collection {
-    pub fn menu() -> [(&'static str, Self); 6] {
+    pub fn menu() -> [(&'static str, Self); 7] {
         let saved = [("Albums", "album"), ("Artists", "artist"), ("People", "person")];
         let periods =
             [("Last 7 days", 7), ("Last 30 days", 30), ("Last 365 days", 365), ("All time", 0)];
@@ -77,6 +79,7 @@ impl Collection {
             ),
             ("Recently played", Self::Recent { in_room: false }),
             ("Statistics", Self::Menu(periods.map(|(name, days)| (name, Self::Top(days))).into())),
+            ("Stations", Self::Stations),
             ("Podcasts and books", Self::Podcasts(String::new())),
         ]
     }
@@ -110,7 +113,11 @@ impl Collection {
         match self {
             Self::Playlist(id) => Some(id.as_str()),
             Self::Playlists { .. } | Self::Likes(_) => Some(""),
-            Self::Recent { .. } | Self::Top(_) | Self::Podcasts(_) | Self::Menu(_) => None,
+            Self::Recent { .. }
+            | Self::Top(_)
+            | Self::Stations
+            | Self::Podcasts(_)
+            | Self::Menu(_) => None,
         }
     }
 
@@ -179,6 +186,14 @@ impl Collection {
                     .map(top_line)
                     .collect();
                 (lines.len() as u32, lines)
+            }
+            Self::Stations => {
+                let asked = wire::ListStationsRequest { words: String::new(), user };
+                let mut saved = node.service(StationsClient::new);
+                let all = saved.list(asked).await?.into_inner().stations;
+                let total = all.len() as u32;
+                let page = all.into_iter().skip(offset as usize).take(limit as usize);
+                (total, page.map(rows::of_station).map(Line::Row).collect())
             }
             Self::Podcasts(id) => {
                 let (total, rows) =
