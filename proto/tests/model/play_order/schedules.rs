@@ -24,7 +24,7 @@ fn weekly(action: &str) -> WeeklyTime {
 
 /// An album of five songs plays, and the room has this time.
 fn with_time(time: WeeklyTime) -> Jam {
-    let mut jam = Jam::at_level(FeatureLevel::HOUSE, &[5, 3]);
+    let mut jam = Jam::at_level(FeatureLevel::SCHEDULED, &[5, 3]);
     jam.play_album(0);
     assert_eq!(jam.schedule(ANN, Kind::SaveTime(time), DUE - 60), Ok(()));
     jam
@@ -39,7 +39,11 @@ impl Jam {
     }
 
     pub fn call_last_song(&mut self, now_unix: i64) {
-        let kind = Some(log::change_party::Kind::LastSong(true));
+        self.set_requests_closed(true, now_unix);
+    }
+
+    pub fn set_requests_closed(&mut self, closes: bool, now_unix: i64) {
+        let kind = Some(log::change_party::Kind::LastSong(closes));
         let change = log::ChangeParty { room: code().to_string(), now_unix, kind };
         assert_eq!(self.ask(ANN, Library::ChangeParty(change)), Ok(()));
     }
@@ -134,6 +138,8 @@ fn a_start_opens_requests_after_the_last_song_unless_it_fails() {
         assert_eq!(jam.fire_library(8), Ok(()));
         assert!(!jam.shard.are_requests_closed(&code()) && jam.room().is_playing());
         assert_eq!(jam.heard(), Some(8));
+        assert_eq!(jam.room().last_action().map(|last| last.by.name()), Some("the schedule"));
+        assert_eq!(jam.order().list().map(|list| list.by.name()), Some(ANN));
     }
 }
 
