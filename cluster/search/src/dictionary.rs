@@ -2,6 +2,7 @@
 //!
 //! An automaton rejects thousands of prefixes for each typed word. A trie skips each in one step, where a sorted map has to seek.
 
+use std::collections::BTreeMap;
 use std::iter::successors;
 
 use levenshtein_automata::{DFA, Distance, SINK_STATE};
@@ -15,6 +16,8 @@ pub(crate) struct Dictionary {
     nodes: Vec<Node>,
     /// The first list is empty, for nodes at which no word ends.
     lists: Vec<Vec<Posting>>,
+    /// The postings of all words of several letters, by their first, in any order. One letter has thousands of completions.
+    by_initial: BTreeMap<char, Vec<Posting>>,
 }
 
 /// Siblings are linked in the order of their bytes.
@@ -37,12 +40,15 @@ pub(crate) struct Similar<'a> {
 
 impl Default for Dictionary {
     fn default() -> Self {
-        Self { nodes: vec![Node::default()], lists: vec![Vec::new()] }
+        Self { nodes: vec![Node::default()], lists: vec![Vec::new()], by_initial: BTreeMap::new() }
     }
 }
 
 impl Dictionary {
     pub fn add(&mut self, word: &str, posting: Posting) {
+        if let Some(initial) = word.chars().next().filter(|it| it.len_utf8() < word.len()) {
+            self.by_initial.entry(initial).or_default().push(posting);
+        }
         let postings = self.list_mut(word.as_bytes());
         if postings.last() < Some(&posting) {
             postings.push(posting);
@@ -53,7 +59,9 @@ impl Dictionary {
 
     /// Rebuilds the trie, which frees the nodes of words that no longer occur.
     pub fn retain(&mut self, keep: impl Fn(&Posting) -> bool) {
-        let old = std::mem::take(self);
+        let mut old = std::mem::take(self);
+        self.by_initial = std::mem::take(&mut old.by_initial);
+        self.by_initial.values_mut().for_each(|postings| postings.retain(&keep));
         old.walk(
             &[],
             (),
@@ -71,8 +79,11 @@ impl Dictionary {
         self.find(word.as_bytes()).map_or(&[], |node| &self.lists[node.list as usize])
     }
 
-    /// The longer words that begin with `prefix`.
+    /// The postings of the longer words that begin with `prefix`.
     pub fn completions(&self, prefix: &str) -> Vec<&[Posting]> {
+        if let Ok(initial) = prefix.parse::<char>() {
+            return Vec::from_iter(self.by_initial.get(&initial).map(Vec::as_slice));
+        }
         let mut found = Vec::new();
         self.walk(prefix.as_bytes(), (), |(), _| Some(()), |(), _, postings| found.push(postings));
         found

@@ -114,6 +114,24 @@ proptest! {
     }
 
     #[test]
+    fn a_prefix_of_any_length_completes_to_the_longer_words_that_remain(
+        words in vec("[abя]{1,4}", 0..60),
+        prefix in "[abя]{1,2}",
+    ) {
+        let mut dictionary = Dictionary::default();
+        for (slot, word) in (0..).zip(&words) {
+            dictionary.add(word, Field::TITLE.posting(slot, 0..1));
+        }
+        dictionary.retain(|posting| posting.slot() % 3 != 0);
+        let is_longer = |word: &String| word.starts_with(&prefix) && *word != prefix;
+        let expected = (0..words.len()).filter(|slot| slot % 3 != 0 && is_longer(&words[*slot]));
+        let postings = dictionary.completions(&prefix).concat();
+        let mut found = Vec::from_iter(postings.iter().map(|posting| posting.slot()));
+        found.sort_unstable();
+        prop_assert_eq!(found, Vec::from_iter(expected));
+    }
+
+    #[test]
     fn skipping_misses_no_similar_word(
         words in btree_set("[abяю]{1,6}", 0..200),
         typed in "[abяю]{3,5}",
