@@ -26,7 +26,7 @@ pub(super) const DESCRIPTION: &str = "Each simulated listener holds the four con
 clock probes at the client's rate for a quiet network, with a report each second; probes to a spare; and HTTP/2 for calls, with the \
 watch of presence. A fifth fetches one segment, and closes. With --grpc, it is a released `jam join`: all is gRPC, both watches share \
 a connection, and the one for sound stays open. There are no logins and no TLS. \
-Fewer than 2.7 probes/s mean that the machine is overloaded, and that the row understates the cost.\n";
+Fewer than 1.7 probes/s mean that the machine is overloaded, and that the row understates the cost.\n";
 
 const VOTERS: usize = 3;
 const JOINING_AT_ONCE: usize = 32;

@@ -22,10 +22,12 @@ const QUICK_PAUSE: Duration = Duration::from_millis(150);
 const URGENT_PAUSE: Duration = Duration::from_millis(5);
 /// After the quick bursts, there is a burst every second for ten seconds. Then bursts alternate with single probes.
 const SETTLED_AFTER: u32 = 14;
-/// After half a minute on a quiet path the drift is known, and one burst in eight seconds is enough. Probes are most of what a
-/// listener costs a node.
+/// After half a minute on a quiet path the drift is known, and one short burst in eight seconds is enough. Probes are most of what
+/// a listener costs a node.
 const STEADY_AFTER: u32 = 32;
 const STEADY_BURST_EVERY: u32 = 8;
+/// The first probe wakes both machines. On a quiet path, the fastest of three more is nearly as good as that of seven.
+const STEADY_PROBES: usize = 4;
 const LEADER_PAUSE: Duration = Duration::from_secs(1);
 /// With high jitter, bursts are `EAGER_PAUSE` apart for the first `EAGER_FOR` bursts, and `EAGER_LATER_PAUSE` apart afterwards.
 const EAGER_PAUSE: Duration = Duration::from_millis(200);
@@ -43,6 +45,8 @@ const TRAIN_PAUSE: Duration = Duration::from_millis(500);
 const TRAINS_FOR: u32 = 120;
 /// The pause between bursts to a follower, which keep its estimate warm.
 const WARM_PAUSE: Duration = Duration::from_secs(10);
+/// After so many bursts to a follower its usual round trip is known, and on a quiet path the bursts become short.
+const WARM_AFTER: u32 = 8;
 /// While there is no leader, each node is asked this often whether it leads.
 const SEARCH_PAUSE: Duration = Duration::from_millis(100);
 /// The delay before retrying an unreachable node.
@@ -63,6 +67,8 @@ pub struct Prober {
     link: LinkId,
     /// The number of consecutive bursts during which this node was the leader.
     led_for: u32,
+    /// The same while another node was.
+    followed_for: u32,
     /// The planned and the completed number of exchanges in this burst.
     wanted: usize,
     made: usize,
@@ -81,6 +87,7 @@ impl Prober {
         Self {
             link,
             led_for: 0,
+            followed_for: 0,
             wanted: 0,
             made: 0,
             began_ns: 0,
@@ -101,9 +108,14 @@ impl Prober {
     pub fn begin(&mut self, policy: ProbePolicy, raw_now_ns: i64) -> Duration {
         let leads = policy.leader == Some(self.link);
         self.led_for = if leads { self.led_for.saturating_add(1) } else { 0 };
+        let follows = policy.leader.is_some() && !leads;
+        self.followed_for = if follows { self.followed_for.saturating_add(1) } else { 0 };
         self.has_train = self.is_poor && policy.eager && self.led_for > QUICK_BURSTS;
         let (probes, pause) = match (policy.leader, self.led_for) {
             (None, _) => (1, SEARCH_PAUSE),
+            (Some(_), 0) if self.followed_for > WARM_AFTER && !policy.eager => {
+                (STEADY_PROBES, WARM_PAUSE)
+            }
             (Some(_), 0) => (PROBES, WARM_PAUSE),
             (Some(_), ..=QUICK_BURSTS) if policy.urgent => (PROBES, URGENT_PAUSE),
             (Some(_), ..=TRAINS_FOR) if self.has_train => {
@@ -117,6 +129,7 @@ impl Prober {
             (Some(_), led_for @ STEADY_AFTER..) if led_for % STEADY_BURST_EVERY != 1 => {
                 (1, LEADER_PAUSE)
             }
+            (Some(_), STEADY_AFTER..) => (STEADY_PROBES, LEADER_PAUSE),
             (Some(_), _) => (PROBES, LEADER_PAUSE),
         };
         self.wanted = probes;

@@ -289,8 +289,13 @@ fn a_leader_with_two_addresses_is_lost_with_the_one_that_is_asked() {
 
 /// For each burst to the leader, returns its number of probes and the time from its start until the next burst, ms.
 fn schedule(eager: bool, bursts: usize) -> Vec<(usize, u128)> {
+    schedule_of(link(1), eager, bursts)
+}
+
+/// The same for any link, while the first leads.
+fn schedule_of(probed: LinkId, eager: bool, bursts: usize) -> Vec<(usize, u128)> {
     let policy = ProbePolicy { leader: Some(link(1)), eager, urgent: false };
-    let mut prober = Prober::new(link(1));
+    let mut prober = Prober::new(probed);
     let quick = Probe { sent_ns: 0, received: SharedTime(0), replied: SharedTime(0), back_ns: 1 };
     let mut burst = || {
         let pause = prober.begin(policy, 0);
@@ -307,7 +312,7 @@ fn a_leader_is_asked_quickly_at_first_and_more_often_where_round_trips_scatter()
     assert_eq!(calm[3..15], [(8, 1000); 12]);
     assert_eq!(calm[15..], [(1, 1000), (8, 1000), (1, 1000)]);
     for steady in schedule(false, 48)[32..].chunks(8) {
-        assert_eq!((steady[0], &steady[1..]), ((8, 1000), &[(1, 1000); 7][..]));
+        assert_eq!((steady[0], &steady[1..]), ((4, 1000), &[(1, 1000); 7][..]));
     }
     let eager = schedule(true, 202);
     assert!(eager[..200].iter().all(|burst| *burst == (8, 200)));
@@ -337,6 +342,14 @@ fn others_are_asked_seldom_unless_nobody_leads() {
         10
     );
     assert_eq!(prober.begin(ProbePolicy::default(), 0).as_millis(), 100);
+}
+
+#[test]
+fn a_known_spare_gets_short_bursts_on_a_quiet_path() {
+    let calm = schedule_of(link(2), false, 10);
+    assert_eq!(calm[..8], [(8, 10_000); 8]);
+    assert_eq!(calm[8..], [(4, 10_000); 2]);
+    assert_eq!(schedule_of(link(2), true, 10), [(8, 10_000); 10]);
 }
 
 #[test]
