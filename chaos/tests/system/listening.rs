@@ -117,7 +117,10 @@ fn the_sound_of_a_shared_room_moves_within_the_cap() -> Result<()> {
     home.jam(DESK, &["speakers", "cap", "2"])?;
     assert!(refusal(home.jam(DESK, &["here", "--also", "--on", "pi"])).contains("lets 2"));
     assert!(refusal(home.jam(DESK, &["here", "--on", "p"])).contains("several"));
+    let empty = home.jam(DESK, &["create", "Empty"])?[0]["room"].clone();
     assert_eq!(home.jam(DESK, &["here", "--on", "Pi"])?[0]["room"], room);
+    assert_eq!(home.jam(DESK, &["use"])?[0]["room"], empty);
+    home.jam(DESK, &["use", &room])?;
     home.expect_speakers(&["laptop", "phone", "pi*"])?;
     drop(phone);
     expect_sounded(laptop, (true, false))?;
@@ -125,6 +128,16 @@ fn the_sound_of_a_shared_room_moves_within_the_cap() -> Result<()> {
     expect_sounded(pi, (true, true))?;
     assert_eq!(home.jam(DESK, &["status"])?[0]["playing"], true);
     Ok(())
+}
+
+#[test]
+fn a_speaker_without_a_screen_is_sent_the_default_room() -> Result<()> {
+    let home = Household::start(1, &[], &["pi"])?;
+    party(&home)?;
+    let _pi = home.player("pi", &["listen", "--silent"], 0)?;
+    home.expect_speakers(&["pi"])?;
+    assert_eq!(home.text(DESK, &["here", "--on", "pi"])?, "The sound of Party is on pi.\n");
+    home.expect_speakers(&["pi*"])
 }
 
 #[test]

@@ -100,8 +100,13 @@ impl Target {
         Self { cluster, room, known }
     }
 
-    /// The same for a command whose words may begin with a room: takes the first word if it is one exactly. `is_other`
-    /// says whether that word makes sense as what else the command takes.
+    /// The same, for a room that does not become the default.
+    pub(crate) fn for_one_command(cluster: ClusterConnection, room: RoomCode) -> Self {
+        Self { cluster, room, known: None }
+    }
+
+    /// As [`Self::find`], for a command whose words may begin with a room: takes the first word if it is one exactly.
+    /// `is_other` says whether that word makes sense as what else the command takes.
     pub async fn find_in<'a, T: AsRef<std::ffi::OsStr>>(
         options: &Options,
         words: &'a [T],
@@ -148,7 +153,7 @@ impl Target {
             Failure::Usage(format!("say which room: ROOM, --room or JAM_ROOM; `jam use ROOM` sets one for all later commands, and {first}"))
         })?;
         // It is not remembered, so this device follows the account to its next room.
-        Ok(Self { cluster, room, known: None })
+        Ok(Self::for_one_command(cluster, room))
     }
 
     /// Writes down that the room was used, and its name if that is known.

@@ -33,7 +33,7 @@ pub(crate) enum ListeningVerb {
     },
     /// Move your music to this device, or to another one
     #[command(
-        after_help = "Examples:\n  jam here\n  jam here --also\n  jam here --on kitchen\n  jam here \"Friday night\" --on kitchen --take-over\n\nWithout a room, it takes the one that you are listening to, or else your personal room."
+        after_help = "Examples:\n  jam here\n  jam here --also\n  jam here --on kitchen\n  jam here \"Friday night\" --on kitchen --take-over\n\nWithout a room, it takes the one that you are listening to, or else your personal room.\nWith --on, it sends the default room. If nothing plays there, it prefers the one that you are listening to."
     )]
     Here(HereArgs),
     /// List and share your speakers, and see which of them are playing

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use self::list::{adjust, connect, is_same, named, print};
 use crate::cli::target::Target;
 use crate::cli::{HereArgs, Options, PlayerArgs, SpeakersVerb, VolumeChange};
-use crate::commands::speaker_name;
+use crate::commands::{View, speaker_name};
 use crate::error::Failure;
 use crate::join::{Commands, Identity, join_as};
 use crate::listener::speaker::{Start, request_id};
@@ -49,9 +49,9 @@ pub(super) async fn here(
     let HereArgs { player, also, on, mut take_over } = args;
     let mut cluster = connect(options).await?;
     let list = list::read(&mut cluster).await?;
-    let speaker = on.map(|name| named(&list, &name)).transpose()?;
-    let target = target(options, cluster, &player, &list.room).await?;
-    if let Some(speaker) = speaker {
+    if let Some(name) = on {
+        let speaker = named(&list, &name)?;
+        let (target, view) = room_to_send(options, player.join.room.word(), &list.room).await?;
         let room = target.room.to_string();
         let busy = speakers::in_house(&speaker, &list.house).filter(|it| it.is_busy);
         if let Some(busy) = busy.filter(|it| !take_over && it.room != room) {
@@ -61,8 +61,9 @@ pub(super) async fn here(
         let id = speaker.id.clone();
         let request =
             wire::SendSoundRequest { speaker: id, room, also, request: request_id(), take_over };
-        return send(options, target, speaker, request).await;
+        return send(options, target.cluster, view.room.name(), speaker, request).await;
     }
+    let target = target(options, cluster, &player, &list.room).await?;
     // The cluster decides when the player is ready. This tells the usual refusal before a player starts.
     let sounding = list.speakers.iter().filter(|speaker| speaker.sounds).count();
     if also && (1..=sounding).contains(&(list.cap as usize)) {
@@ -201,6 +202,29 @@ async fn target(
     Target::personal(options, cluster).await
 }
 
+/// The room that any other command would act on. A default room in which nothing plays gives way to `heard`, unless that is empty.
+async fn room_to_send(
+    options: &Options,
+    word: Option<&str>,
+    heard: &str,
+) -> Result<(Target, View), Failure> {
+    let mut target = match word {
+        Some(_) => Target::find(options, word).await?,
+        None => Target::find_to_play(options).await?,
+    };
+    let view = View::of(&mut target).await;
+    let is_named = word.is_some() || options.is_room_typed;
+    let has_sound = |view: &View| {
+        view.room.is_sounding() && (view.current().entry.is_some() || view.room.live().is_some())
+    };
+    if is_named || heard.is_empty() || view.as_ref().is_ok_and(has_sound) {
+        return Ok((target, view?));
+    }
+    let mut target = Target::for_one_command(target.cluster, RoomCode::parse(heard)?);
+    let view = View::of(&mut target).await?;
+    Ok((target, view))
+}
+
 async fn play(
     options: &Options,
     target: Target,
@@ -220,12 +244,11 @@ async fn play(
 /// Returns when the speaker has taken the sound.
 async fn send(
     options: &Options,
-    mut target: Target,
+    mut cluster: ClusterConnection,
+    room_name: &str,
     to: Speaker,
     request: wire::SendSoundRequest,
 ) -> Result<(), Failure> {
-    target.used(None);
-    let cluster = &mut target.cluster;
     let name = text::clean(&to.name);
     cluster.extend(options.deadline);
     let mut list = cluster
@@ -261,7 +284,7 @@ async fn send(
     let mut rows = speakers::rows(&list).into_iter();
     let taker = rows.find(|it| is_same(it, &to) && has_taken(it)).ok_or_else(lost)?;
     let too = if request.also { " too" } else { "" };
-    let summary = || format!("The sound is on {name}{too}.");
+    let summary = || format!("The sound of {} is on {name}{too}.", text::clean(room_name));
     options.output().show(|| speakers::json(&taker, &list.house), summary);
     Ok(())
 }
