@@ -131,11 +131,17 @@ fn the_sound_of_a_shared_room_moves_within_the_cap() -> Result<()> {
 }
 
 #[test]
-fn a_speaker_without_a_screen_is_sent_the_default_room() -> Result<()> {
-    let home = Household::start(1, &[], &["pi"])?;
-    party(&home)?;
+fn a_speaker_without_a_screen_waits_for_its_node_and_gets_the_default_room() -> Result<()> {
+    let mut home = Household::start(1, &[], &["pi"])?;
+    home.cluster.kill(1)?;
     let _pi = home.player("pi", &["listen", "--silent"], 0)?;
+    wait_until("the reason", || {
+        Ok(fs::read_to_string(home.path("pi.err"))?.contains("no node answers").then_some(()))
+    })?;
+    home.cluster.start_node(1)?;
+    home.cluster.wait_for_leader()?;
     home.expect_speakers(&["pi"])?;
+    party(&home)?;
     assert_eq!(home.text(DESK, &["here", "--on", "pi"])?, "The sound of Party is on pi.\n");
     home.expect_speakers(&["pi*"])
 }

@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use jam_link::Address;
+use jam_proto::error_code::ErrorKind;
 use jam_world::World;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::Options;
 use crate::error::Failure;
@@ -16,6 +17,9 @@ use crate::print::text;
 
 /// So long nobody wonders what a command is waiting for.
 const SILENT_FOR: Duration = Duration::from_millis(800);
+
+/// Short, so that a speaker is back before an alarm that waits for it fires.
+const START_RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// A command may connect several times, and warns once.
 static IS_SPLIT_REPORTED: AtomicBool = AtomicBool::new(false);
@@ -41,6 +45,35 @@ impl Options {
             self.output().warn(&format!("! {}", text::clean(&status.split_warning)));
         }
         Ok(found)
+    }
+
+    /// Repeats `attempt` until the cluster is there, for a player that may boot before it. Gives up only at a refusal, or after
+    /// `limit`. It says why it waits, since a wrong address looks like a node that is off.
+    pub(crate) async fn wait_for_cluster<T>(
+        &self,
+        limit: Option<Duration>,
+        attempt: impl AsyncFn(&Self) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let started = Instant::now();
+        let mut options = self.clone();
+        let mut reported = None;
+        loop {
+            let failure = match Box::pin(attempt(&options)).await {
+                Ok(found) => return Ok(found),
+                Err(failure) => failure,
+            };
+            let code = failure.code();
+            let is_over = limit.is_some_and(|limit| started.elapsed() >= limit);
+            if is_over || code.kind() == ErrorKind::Refused {
+                return Err(failure);
+            }
+            if reported.replace(code.clone()) != Some(code) {
+                self.output().warn(&format!("! {failure}. Jam keeps trying."));
+            }
+            // The remarks of each attempt would fill a night's log.
+            options.quiet = true;
+            sleep(START_RETRY_PAUSE).await;
+        }
     }
 
     /// For a command that reports a split in its own display.
@@ -97,5 +130,37 @@ impl Options {
         );
         self.output().remark(&remark);
         finding.await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use clap::Parser;
+    use jam_proto::error_code::ErrorCode;
+
+    use super::*;
+    use crate::cli::Cli;
+
+    /// Waits for a cluster that fails with these codes, and then answers.
+    async fn wait(limit: Option<Duration>, codes: &[ErrorCode]) -> Result<(), ErrorCode> {
+        let options = Cli::parse_from(["jam", "rooms"]).options;
+        let codes = RefCell::new(codes.iter());
+        let attempt = async |_: &Options| match codes.borrow_mut().next() {
+            Some(code) => Err(Failure::refused(code.clone(), "not now")),
+            None => Ok(()),
+        };
+        options.wait_for_cluster(limit, attempt).await.map_err(|failure| failure.code())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_start_waits_for_the_cluster_until_a_refusal_or_its_limit() {
+        let boot = [ErrorCode::Unreachable, ErrorCode::NoQuorum, ErrorCode::Timeout];
+        assert_eq!(wait(None, &boot).await, Ok(()));
+        assert_eq!(wait(Some(START_RETRY_PAUSE), &boot).await, Err(ErrorCode::NoQuorum));
+        for refusal in [ErrorCode::LoggedOut, ErrorCode::Usage] {
+            assert_eq!(wait(None, &[ErrorCode::Unreachable, refusal.clone()]).await, Err(refusal));
+        }
     }
 }

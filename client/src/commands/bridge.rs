@@ -25,7 +25,7 @@ use self::house::HouseBridge;
 use super::{View, people};
 use crate::audio::{OutputSpec, PlayerConfig, Sink, Trims, VirtualSpec};
 use crate::cli::target::Target;
-use crate::cli::{BridgeArgs, BridgeFlags, Options};
+use crate::cli::{BridgeArgs, BridgeFlags, Options, RoomArg};
 use crate::error::Failure;
 use crate::join::expelled;
 use crate::join::signals::EndSignals;
@@ -39,7 +39,7 @@ use crate::songs::disk::{CacheLimit, DiskCache};
 
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(super) async fn run(typed: &Options, mut args: BridgeArgs) -> Result<(), Failure> {
+pub(super) async fn run(typed: &Options, args: BridgeArgs) -> Result<(), Failure> {
     if let Some(verb) = args.verb {
         return devices::run(&typed.logged_in(), args.room.word(), verb).await;
     }
@@ -48,8 +48,10 @@ pub(super) async fn run(typed: &Options, mut args: BridgeArgs) -> Result<(), Fai
         let why = "say what to serve: --snapcast, --stream, --upnp, --to NAME or --pipe PATH";
         return Err(Failure::Usage(why.into()));
     }
-    let options = people::follow_link(typed, &mut args.room).await?;
-    let target = Target::find(&options, args.room.word()).await?;
+    let find = async |typed: &Options| find_room(typed, args.room.clone()).await;
+    let (mut options, target) = typed.wait_for_cluster(args.stay, find).await?;
+    // Only the repeated attempts are quiet.
+    options.quiet = typed.quiet;
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
     let stop = async {
@@ -60,6 +62,15 @@ pub(super) async fn run(typed: &Options, mut args: BridgeArgs) -> Result<(), Fai
     };
     let cache = CacheLimit { mb: args.cache_mb, is_beside_node: false };
     serve(&options, target, &args.flags, !args.no_normalize, cache, stop).await
+}
+
+/// Succeeds once a majority answers. Returns the options with their login, which a link may have made.
+async fn find_room(typed: &Options, mut room: RoomArg) -> Result<(Options, Target), Failure> {
+    let options = people::follow_link(typed, &mut room).await?;
+    let mut target = Target::find(&options, room.word()).await?;
+    View::of(&mut target).await?;
+    target.cluster.extend(options.deadline);
+    Ok((options, target))
 }
 
 /// Bridges the room until `stop`, or until the user may no longer hear it. Dropping the future closes all streams too.

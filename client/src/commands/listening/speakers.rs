@@ -28,17 +28,27 @@ pub(super) async fn listen(
     is_silent: bool,
     commands: Commands,
 ) -> Result<(), Failure> {
-    let cluster =
-        connect(options).await.map_err(|failure| match (&failure, options.downloads()) {
-            (Failure::Unreachable { .. } | Failure::Refused { .. }, Ok(Some(_))) => {
-                let message = format!("{failure}; `jam listen --offline` plays your downloads");
-                Failure::refused(failure.code(), message)
-            }
-            _ => failure,
-        })?;
-    let target = target(options, cluster, &player, "").await?;
+    let find = async |options: &Options| {
+        let cluster =
+            connect(options).await.map_err(|failure| mention_downloads(options, failure))?;
+        target(options, cluster, &player, "").await
+    };
+    let target = match player.join.headless {
+        true => options.wait_for_cluster(player.join.stay, find).await?,
+        false => find(options).await?,
+    };
     let start = if is_silent { Start::Silent } else { Start::IfAlone };
     play(options, target, player, start, commands).await
+}
+
+fn mention_downloads(options: &Options, failure: Failure) -> Failure {
+    match (&failure, options.downloads()) {
+        (Failure::Unreachable { .. } | Failure::Refused { .. }, Ok(Some(_))) => {
+            let message = format!("{failure}; `jam listen --offline` plays your downloads");
+            Failure::refused(failure.code(), message)
+        }
+        _ => failure,
+    }
 }
 
 pub(super) async fn here(
