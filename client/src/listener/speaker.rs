@@ -83,6 +83,7 @@ impl Speaker {
             name: name.to_owned(),
             room: listener.room_code.to_string(),
             sounds: start == Start::Sounding,
+            stays_silent: start == Start::Silent,
             volume: volume.into(),
             ..Default::default()
         });

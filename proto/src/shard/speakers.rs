@@ -11,6 +11,7 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{DeviceId, PersonId, RoomCode, check_text};
+use crate::level::FeatureLevel;
 use crate::limits::USER_NAME_BYTES_MAX;
 use crate::people;
 use crate::speakers::house::House;
@@ -225,6 +226,7 @@ impl Shard {
             at_ms: now_ms,
             volume: checked_volume(attach.volume)?,
             muted: attach.muted,
+            stays_silent: attach.stays_silent && self.level >= FeatureLevel::SCHEDULED,
             ..Default::default()
         })
     }
@@ -353,7 +355,8 @@ fn adjust(
     Ok(())
 }
 
-/// A player that was restarted after a crash has waited in silence for its predecessor, and inherits the sound.
+/// A player that was restarted after a crash has waited in silence for its predecessor, and inherits the sound. One that
+/// was told to stay silent does not, so that a power cut starts no music.
 fn remove_dead(account: &mut AccountSpeakers, id: &str) {
     let Some(index) = account.speakers.iter().position(|speaker| speaker.id == id) else { return };
     let dead = account.speakers.remove(index);
@@ -361,7 +364,7 @@ fn remove_dead(account: &mut AccountSpeakers, id: &str) {
         (&it.device, &it.name, &it.room) == (&dead.device, &dead.name, &dead.room)
     };
     let heir = account.speakers[index..].iter_mut().rfind(is_same);
-    if let Some(heir) = heir.filter(|heir| dead.sounds && !heir.sounds) {
+    if let Some(heir) = heir.filter(|heir| dead.sounds && !heir.sounds && !heir.stays_silent) {
         heir.asked_room = dead.room;
         heir.asked_also = true;
     }

@@ -108,6 +108,28 @@ fn neither_a_late_repeat_nor_a_waking_laptop_takes_the_sound_back() {
 }
 
 #[test]
+fn a_restarted_player_inherits_the_sound_unless_it_stays_silent() {
+    for (level, stays_silent, inherits) in [
+        (FeatureLevel::SCHEDULED, false, true),
+        (FeatureLevel::SCHEDULED, true, false),
+        (FeatureLevel::HOUSE, true, true),
+    ] {
+        let mut cluster = Cluster::at_home();
+        cluster.apply(Op::RaiseLevel(RaiseLevel { level: level.0 }));
+        let restarted = Kind::Attach(AttachSpeakerRequest {
+            speaker: speaker(2),
+            name: "1".into(),
+            room: own().to_string(),
+            stays_silent,
+            ..Default::default()
+        });
+        assert_eq!(cluster.sounding_after([restarted, dropped(1, 0)]), "");
+        let heir = cluster.shard.speaker_list(PersonId([BOB; 16])).speakers.remove(0);
+        assert_eq!(heir.asked_room == own().as_str(), inherits);
+    }
+}
+
+#[test]
 fn limits_hold() {
     let mut cluster = Cluster::at_home();
     assert_eq!(cluster.sounding_after([attach(2, true, 0), attach(3, true, 0)]), "123");
