@@ -232,6 +232,49 @@ async fn an_alarm_sounds_after_the_last_song_and_names_the_speaker_that_was_off(
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_alarm_after_an_outage_names_a_borrowed_speaker_that_did_not_return() {
+    for late_secs in [0, 10] {
+        let site = Site::start(1, &[]).await;
+        let room = &site.room;
+        let owner = site.at(1, &site.operator);
+        let bob = site.at(1, &site.invite("Bob", Purpose::Account).await);
+        attach(&bob, "00000000000000c1", "Kitchen").await;
+        let listed = SpeakersClient::new(bob.clone()).list(wire::ListSpeakersRequest {}).await;
+        let id = listed.expect("the speakers").into_inner().house.remove(0).id;
+        let share = wire::ShareSpeakerRequest {
+            speaker: id.clone(),
+            account: "OLGA".into(),
+            ..Default::default()
+        };
+        let sharing = settled(async || SpeakersClient::new(bob.clone()).share(share.clone()).await);
+        sharing.await.expect("it is shared");
+        let send = wire::SendSoundRequest {
+            speaker: id.clone(),
+            room: room.to_string(),
+            ..Default::default()
+        };
+        let sending = settled(async || SpeakersClient::new(owner.clone()).send(send.clone()).await);
+        sending.await.expect("it is lent");
+
+        let due = (site.cluster.date() / 60 + 2) * 60;
+        let alarm = wire::WeeklyTime {
+            days: (1..=7).collect(),
+            minute: (due / 60 % 1440) as u32,
+            zone: "UTC".into(),
+            action: "start".into(),
+            speakers: vec![wire::ScheduledSpeaker { id, name: "Kitchen".into() }],
+            ..Default::default()
+        };
+        assert_eq!(save(&owner, room, alarm).await, Ok(1));
+        // As after a night without power, the leader is new and has had no heartbeat.
+        site.cluster.set_date((due + late_secs) as u64);
+        sleep(secs(45)).await;
+        let miss = show(&owner, room).await.expect("the schedule").misses.remove(0);
+        assert!(miss.partly && miss.reason.contains("Kitchen is not running"), "{miss:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_leader_queues_a_repeating_announcement() {
     let site = Site::start(1, NO_IDLE_PAUSE).await;
     let room = &site.room;

@@ -16,7 +16,7 @@ use jam_proto::wire::log::v1::{
 };
 use jam_proto::wire::v1::WeeklyTime;
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::calendar::{self, Occurrence};
 use crate::library::changes::{Changes, operation};
@@ -30,6 +30,8 @@ const MARK_TIMEOUT: Duration = Duration::from_secs(2);
 const PUNCTUAL_SECS: i64 = 5;
 /// By then the speakers are back, and those that did not outlast the outage have left their lists.
 const SPEAKERS_RETURN_SECS: i64 = 20;
+/// The same for a borrowed speaker, which stays listed for 30 s without a heartbeat.
+const BORROWED_RETURN_SECS: i64 = 36;
 
 /// Each room fires in a task of its own, one time after the other, so that a slow source holds up no other room.
 pub struct RunSchedules {
@@ -38,11 +40,19 @@ pub struct RunSchedules {
     running: BTreeMap<RoomCode, AbortHandle>,
     /// The term and the minute of the last look at the times. They become due only at full minutes.
     checked: Option<(u64, i64)>,
+    /// The last term in which this node has led, and when it began to.
+    leading: Option<(u64, Instant)>,
 }
 
 impl RunSchedules {
     pub fn new(queueing: Queueing) -> Self {
-        Self { queueing, tasks: JoinSet::new(), running: BTreeMap::new(), checked: None }
+        Self {
+            queueing,
+            tasks: JoinSet::new(),
+            running: BTreeMap::new(),
+            checked: None,
+            leading: None,
+        }
     }
 }
 
@@ -62,6 +72,9 @@ impl Job for RunSchedules {
     }
 
     async fn run(&mut self, leader: &Leader) {
+        let term = leader.group.status().term;
+        self.leading.take_if(|(known, _)| *known != term);
+        let (_, leading_since) = *self.leading.get_or_insert_with(|| (term, Instant::now()));
         let state = leader.group.read(Shard::clone);
         if state.schedules().next().is_none() {
             return;
@@ -69,7 +82,7 @@ impl Job for RunSchedules {
         let changes = self.queueing.changes.clone();
         let clips = state.due_clips(leader.clock.now());
         let now_unix = changes.people.now_unix();
-        let checked = Some((leader.group.status().term, now_unix.div_euclid(60)));
+        let checked = Some((term, now_unix.div_euclid(60)));
         if self.checked != checked {
             let queueing = self.queueing.clone();
             let Ok(due) = changes.compute(move || Firing::all(&queueing, &state, now_unix)).await
@@ -80,7 +93,7 @@ impl Job for RunSchedules {
             for firing in due {
                 let tasks = &mut self.tasks;
                 let running = self.running.entry(firing.room.clone());
-                running.or_insert_with(|| tasks.spawn(firing.run(leader.clone())));
+                running.or_insert_with(|| tasks.spawn(firing.run(leader.clone(), leading_since)));
             }
         }
         for (room, id) in clips {
@@ -120,11 +133,8 @@ impl Firing {
         state.schedules().filter_map(earliest).collect()
     }
 
-    async fn run(self, leader: Leader) {
-        let may_wait = PUNCTUAL_SECS..FireTime::LATE_SECS_MAX - 2 * SPEAKERS_RETURN_SECS;
-        if !self.time.speakers.is_empty() && may_wait.contains(&self.late_secs()) {
-            sleep(Duration::from_secs(SPEAKERS_RETURN_SECS.unsigned_abs())).await;
-        }
+    async fn run(self, leader: Leader, leading_since: Instant) {
+        self.wait_for_speakers(leading_since).await;
         // Empty, it has the log say that the time was too late.
         let mut failure = String::new();
         while self.late_secs() <= FireTime::LATE_SECS_MAX {
@@ -146,6 +156,20 @@ impl Firing {
             sleep(BACKOFF).await;
         }
         self.give_up(failure).await;
+    }
+
+    /// Just after an outage, the lists lack speakers that are on, and still have some that are off.
+    async fn wait_for_speakers(&self, leading_since: Instant) {
+        let speakers = &self.time.speakers;
+        let group = &self.queueing.changes.group;
+        let is_lent = group.read(|state| speakers.iter().any(|it| state.is_lent(&it.id)));
+        let wait_secs = if is_lent { BORROWED_RETURN_SECS } else { SPEAKERS_RETURN_SECS };
+        let late_secs = self.late_secs();
+        if speakers.is_empty() || late_secs >= FireTime::LATE_SECS_MAX - 2 * wait_secs {
+            return;
+        }
+        let outage_end = if late_secs < PUNCTUAL_SECS { leading_since } else { Instant::now() };
+        sleep_until(outage_end + Duration::from_secs(wait_secs.unsigned_abs())).await;
     }
 
     async fn attempt(&self) -> Result<(), ApiError> {
