@@ -116,6 +116,8 @@ pub struct Listener {
     pub(crate) relay: Option<Relay>,
     /// `None`: it sounds whatever other players do.
     pub(crate) claim: Option<OutputClaim>,
+    /// What the room's list of listeners shows instead of the output's name.
+    speaker_name: Option<String>,
 }
 
 /// The state of a listener at one moment.
@@ -224,6 +226,7 @@ impl Listener {
             tasks,
             relay: None,
             claim: None,
+            speaker_name: None,
         })
     }
 
@@ -359,7 +362,7 @@ impl Listener {
             room: self.room_code.as_str().to_owned(),
             user: self.user.clone(),
             // Older nodes refuse any other name.
-            device: device_label(&status.device),
+            device: device_label(self.speaker_name.as_ref().unwrap_or(&status.device)),
             state: state.to_owned(),
             offset_error_ns: clock.map(|view| view.bound_ns),
             buffer_ms: status.buffer_ms,

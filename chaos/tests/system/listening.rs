@@ -110,6 +110,7 @@ fn the_sound_of_a_shared_room_moves_within_the_cap() -> Result<()> {
         Ok(home.jam(DESK, &["status"])?[0]["listeners"].get(1).cloned())
     })?;
     assert_eq!(home.jam(DESK, &["rooms", "Party"])?[0]["listeners"], 2, "it counts devices");
+    assert!(home.text(DESK, &["status"])?.contains("Here (1, on 2 devices):"));
     let pi = home.player("pi", &["listen", "--silent"], 0)?;
     home.expect_speakers(&["laptop*", "phone*", "pi"])?;
 

@@ -299,8 +299,13 @@ fn status_text(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetai
         out += "Nobody is listening; run `jam join` to listen.";
     } else {
         let rows: Vec<Vec<String>> = view.reply.listeners.iter().map(listener_row).collect();
-        out +=
-            &format!("Here ({}):\n{}", one_each(&view.reply.listeners).len(), text::table(&rows));
+        let people = one_each(&view.reply.listeners).len();
+        let devices = if rows.len() > people {
+            format!(", on {} devices", rows.len())
+        } else {
+            String::new()
+        };
+        out += &format!("Here ({people}{devices}):\n{}", text::table(&rows));
     }
     if view.reply.unlisted > 0 {
         out += &format!("\n  and {}", text::count(view.reply.unlisted as usize, "more device"));

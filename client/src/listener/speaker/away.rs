@@ -30,7 +30,8 @@ pub(crate) struct Away {
 
 impl Away {
     /// `listener` was just started, in the assigned room and at its volume.
-    pub fn new(listener: Listener, standby: &Standby, assignment: &Assignment) -> Self {
+    pub fn new(mut listener: Listener, standby: &Standby, assignment: &Assignment) -> Self {
+        listener.speaker_name = Some(assignment.row.name.clone());
         let speaker = Speaker::away(&listener, standby, assignment);
         Self { listener, speaker, plays: PlayReporter::default(), user: assignment.user.clone() }
     }
