@@ -110,6 +110,7 @@ fn the_sound_of_a_shared_room_moves_within_the_cap() -> Result<()> {
         Ok(home.jam(DESK, &["status"])?[0]["listeners"].get(1).cloned())
     })?;
     assert_eq!(home.jam(DESK, &["rooms", "Party"])?[0]["listeners"], 2, "it counts devices");
+    assert!(home.text(DESK, &["status"])?.contains("Here (1, on 2 devices):"));
     let pi = home.player("pi", &["listen", "--silent"], 0)?;
     home.expect_speakers(&["laptop*", "phone*", "pi"])?;
 
@@ -117,7 +118,10 @@ fn the_sound_of_a_shared_room_moves_within_the_cap() -> Result<()> {
     home.jam(DESK, &["speakers", "cap", "2"])?;
     assert!(refusal(home.jam(DESK, &["here", "--also", "--on", "pi"])).contains("lets 2"));
     assert!(refusal(home.jam(DESK, &["here", "--on", "p"])).contains("several"));
+    let empty = home.jam(DESK, &["create", "Empty"])?[0]["room"].clone();
     assert_eq!(home.jam(DESK, &["here", "--on", "Pi"])?[0]["room"], room);
+    assert_eq!(home.jam(DESK, &["use"])?[0]["room"], empty);
+    home.jam(DESK, &["use", &room])?;
     home.expect_speakers(&["laptop", "phone", "pi*"])?;
     drop(phone);
     expect_sounded(laptop, (true, false))?;
@@ -125,6 +129,22 @@ fn the_sound_of_a_shared_room_moves_within_the_cap() -> Result<()> {
     expect_sounded(pi, (true, true))?;
     assert_eq!(home.jam(DESK, &["status"])?[0]["playing"], true);
     Ok(())
+}
+
+#[test]
+fn a_speaker_without_a_screen_waits_for_its_node_and_gets_the_default_room() -> Result<()> {
+    let mut home = Household::start(1, &[], &["pi"])?;
+    home.cluster.kill(1)?;
+    let _pi = home.player("pi", &["listen", "--silent"], 0)?;
+    wait_until("the reason", || {
+        Ok(fs::read_to_string(home.path("pi.err"))?.contains("no node answers").then_some(()))
+    })?;
+    home.cluster.start_node(1)?;
+    home.cluster.wait_for_leader()?;
+    home.expect_speakers(&["pi"])?;
+    party(&home)?;
+    assert_eq!(home.text(DESK, &["here", "--on", "pi"])?, "The sound of Party is on pi.\n");
+    home.expect_speakers(&["pi*"])
 }
 
 #[test]
