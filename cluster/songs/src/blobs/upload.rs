@@ -179,7 +179,10 @@ impl Blobs {
         cover: Option<Cover>,
     ) -> Result<Added, SongError> {
         start.check()?;
-        if let Some(track) = self.kept(&start.id) {
+        let hash = ContentHash::from(start.id);
+        // The bytes on offer may be the only ones, whatever the catalog knows of their file.
+        let is_needed = self.is_gone(&hash) && self.store.held(&hash).is_none();
+        if let Some(track) = self.kept(&start.id).filter(|_| !is_needed) {
             if purpose == Purpose::Wanted {
                 self.confirm(start.id).await?;
             }

@@ -111,6 +111,24 @@ async fn a_lost_song_is_taken_again() {
 }
 
 #[tokio::test]
+async fn the_bytes_of_a_song_that_no_node_has_are_taken_before_it_is_marked_as_lost() {
+    let mut nodes = Nodes::three().await;
+    nodes.registry.is_bare.store(true, Ordering::Relaxed);
+    let song = song(54);
+    let id = id_of(&song);
+    let three = nodes.start_all().await;
+    three[0].send(&song, 0, usize::MAX).await.expect("taken");
+    for node in &three {
+        node.until_complete(id).await;
+    }
+    lose(&three, id).await;
+    three[0].until("jam_songs_lost", 1).await;
+
+    three[0].send(&song, 0, usize::MAX).await.expect("taken again");
+    assert!(three[0].has(id));
+}
+
+#[tokio::test]
 async fn a_song_that_too_few_voters_hold_is_copied_further_and_then_refused() {
     let mut nodes = Nodes::three().await;
     let song = song(53);
