@@ -103,7 +103,9 @@ pub(super) fn source_text(source: &SourceStatus) -> String {
         (false, false) if source.dropped => "dropped".to_owned(),
         (false, false) => "offline".to_owned(),
     };
-    let mut lines = vec![format!("{} on node {}: {state}", text::clean(&source.name), source.node)];
+    // A source loses its node in a restore or a recovery.
+    let place = if source.node == 0 { String::new() } else { format!(" on node {}", source.node) };
+    let mut lines = vec![format!("{}{place}: {state}", text::clean(&source.name))];
     lines.extend((!source.problem.is_empty()).then(|| text::clean(&source.problem)));
     lines.push(counts(source.items, source.copied, source.missing, source.skipped));
     lines.extend(source.copy_all.then(|| "set to copy all songs".to_owned()));

@@ -116,7 +116,8 @@ impl Accounts for AccountsService {
                 .people()
                 .iter()
                 .filter(|person| folded.is_empty() || person.name.folded == folded);
-            wire::ListPeopleReply { people: people.map(Person::summary).collect() }
+            let locked = state.people().locked_accounts().map(|it| it.id.to_wire()).collect();
+            wire::ListPeopleReply { people: people.map(Person::summary).collect(), locked }
         });
         Ok(Response::new(list.await.map_err(|error| ApiError::Unavailable(error.to_string()))?))
     }

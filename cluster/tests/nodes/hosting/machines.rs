@@ -10,7 +10,7 @@ use serde_json::json;
 use super::host::{Home, Host, text};
 use super::logind::Logind;
 use crate::cluster::wait;
-use crate::jam::Running;
+use crate::jam::{Ran, Running};
 
 fn invite(founder: &Home) -> String {
     format!("--join={}", text(&founder.jam(&["cluster", "invite"])["token"]))
@@ -108,6 +108,8 @@ async fn the_printed_command_recovers_from_crashed_friends_who_then_join_again()
     assert!(ann.playlists().contains("Road"));
     assert!(ann.path("data/old-1/node/raft").exists());
     assert!(ann.notice("locked_accounts").await.contains("bob, cat"));
+    let people = Ran::of(ann.command().arg("people")).stdout;
+    assert_eq!(people.matches("(locked)").count(), 2, "{people}");
 
     let _of_the_old_cluster = cat.spawn(&mut cat.host(&["--output=none"]));
     cat.notice("no_quorum").await;
