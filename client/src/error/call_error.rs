@@ -36,7 +36,7 @@ impl CallError {
             Code::Unimplemented => Self::new(
                 ErrorCode::Unimplemented,
                 format!(
-                    "the node does not support this request ({message}); check that it runs the same version of jamd"
+                    "a node does not support this request ({message}), and probably runs an older Jam; upgrade every machine that `jam cluster status` shows with an older version"
                 ),
             ),
             Code::InvalidArgument | Code::OutOfRange => Self::new(ErrorCode::Invalid, message),

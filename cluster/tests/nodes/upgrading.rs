@@ -83,6 +83,8 @@ async fn a_hold_is_shown_until_it_ends() {
         assert_eq!(jam.done(&["cluster", "feature-level"]).await, expected);
         let found = jam.lines(&["cluster", "check"]);
         assert_eq!(found.iter().any(|it| it["kind"] == "level_held"), is_held, "{found:?}");
+        let status = jam.run(&["cluster", "status"]).stdout;
+        assert_eq!(status.contains("holds the feature level"), is_held, "{status}");
     }
 }
 

@@ -190,8 +190,8 @@ fn judge_cluster(survey: &Survey, found: &mut Findings) {
         let advice = text::clean(&survey.status.split_warning);
         found.add(Kind::Split, "Two clusters seem to run this party.", advice);
     }
-    let reports = || survey.reports.iter();
-    let lost = reports().max_by_key(|report| report.applied).map_or(0, |report| report.songs_lost);
+    let latest = survey.reports.iter().max_by_key(|report| report.applied);
+    let lost = latest.map_or(0, |report| report.songs_lost);
     if lost > 0 {
         found.add(
             Kind::SongsLost,
@@ -199,32 +199,11 @@ fn judge_cluster(survey: &Survey, found: &mut Findings) {
             "Add the files again. `jam cluster songs` lists them.",
         );
     }
-    let mut builds = reports().map(|report| (&report.version, report.level_known));
-    let first = builds.next();
-    let has_older = survey.members().iter().any(|it| it.node.alive && it.report.is_none());
-    if builds.any(|build| Some(build) != first) || has_older {
-        found.add(
-            Kind::BuildsDiffer,
-            "The nodes run different builds, or one of them gives no report.",
-            "Finish the upgrade, one node after the other.",
-        );
+    if let Some(what) = survey.older_builds() {
+        found.add(Kind::BuildsDiffer, what, "Finish the upgrade, one node after the other.");
     }
-    let level = survey.status.level;
-    let is_possible = reports().all(|report| report.level_known > level);
-    if survey.status.is_level_held {
-        found.add(
-            Kind::LevelHeld,
-            format!("An operator holds the feature level at {level}."),
-            "Run `jam cluster feature-level raise` once you no longer need to roll back.",
-        );
-    } else if is_possible
-        && reports().any(|report| report.level_allowed <= level && !report.is_legacy)
-    {
-        found.add(
-            Kind::LevelHeld,
-            format!("--level-max holds the feature level at {level}, so newer features are off."),
-            "Restart the nodes without that flag once you no longer need to roll back.",
-        );
+    if let Some((what, advice)) = survey.level_hold() {
+        found.add(Kind::LevelHeld, what, advice);
     }
 }
 

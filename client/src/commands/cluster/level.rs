@@ -1,5 +1,6 @@
 //! `jam cluster feature-level`.
 
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::{HoldLevelRequest, RaiseLevelRequest};
 use serde_json::json;
 
@@ -47,8 +48,13 @@ pub(super) async fn raise(
 }
 
 fn show(level: u32, is_held: bool, output: Output) {
-    let until =
-        if is_held { ", and stays there until `jam cluster feature-level raise`" } else { "" };
+    let until = if is_held {
+        ", and stays there until `jam cluster feature-level raise`"
+    } else if level < FeatureLevel::CURRENT.0 {
+        ", which lacks features of this `jam`; `jam cluster status` shows the version of each node"
+    } else {
+        ""
+    };
     output.show(
         || json!({"level": level, "held": is_held}),
         || format!("the cluster runs at feature level {level}{until}"),

@@ -38,6 +38,8 @@ pub(super) async fn status(cluster: &mut ClusterConnection, output: Output) -> R
         Err(failure) => return Err(failure),
     };
     let mut lines = vec![headline(&survey), table(&survey)];
+    lines.extend(survey.older_builds());
+    lines.extend(survey.level_hold().map(|(what, advice)| format!("{what} {advice}")));
     let failover = survey.failover.iter().filter(|_| survey.has_names());
     lines.extend(failover.flat_map(|it| &it.overview).map(|line| text::clean(line)));
     let split = Some(&survey.status.split_warning).filter(|it| !it.is_empty());

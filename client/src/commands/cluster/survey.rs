@@ -9,6 +9,7 @@ use jam_proto::wire::v1::{
 
 use crate::error::{Failure, malformed};
 use crate::net::connection::ClusterConnection;
+use crate::print::text;
 
 /// What `jam cluster status` shows, and what `jam cluster check` judges.
 #[derive(Clone, Debug, Default)]
@@ -120,6 +121,52 @@ impl Survey {
         self.status.nodes.iter().find(|node| node.id == id).map_or(place::of(id), |node| node.place)
     }
 
+    /// Sentences that name the running nodes that are still to be upgraded, if there are any.
+    pub fn older_builds(&self) -> Option<String> {
+        let newest = self.reports.iter().map(build).max();
+        let mut older = Vec::new();
+        let mut silent = Vec::new();
+        for member in self.members() {
+            match member.report {
+                Some(report) if Some(build(report)) < newest => older.push(member.label()),
+                None if member.node.alive && !member.refuses && newest.is_some() => {
+                    silent.push(member.label());
+                }
+                _ => {}
+            }
+        }
+        let mut sentences = Vec::new();
+        if !older.is_empty() {
+            sentences.push(format!("An older Jam still runs on {}.", older.join(", ")));
+        }
+        if !silent.is_empty() {
+            let nodes = silent.join(", ");
+            sentences.push(format!("No report came from {nodes}, which may mean an older Jam."));
+        }
+        (!sentences.is_empty()).then(|| sentences.join(" "))
+    }
+
+    /// What holds the feature level on purpose, and how to end that.
+    pub fn level_hold(&self) -> Option<(String, &'static str)> {
+        let level = self.status.level;
+        if self.status.is_level_held {
+            return Some((
+                format!("An operator holds the feature level at {level}."),
+                "Run `jam cluster feature-level raise` once you no longer need to roll back.",
+            ));
+        }
+        let is_possible = self.reports.iter().all(|report| report.level_known > level);
+        let is_capped = self.reports.iter().any(|it| it.level_allowed <= level && !it.is_legacy);
+        (is_possible && is_capped).then(|| {
+            (
+                format!(
+                    "--level-max holds the feature level at {level}, so newer features are off."
+                ),
+                "Restart the nodes without that flag once you no longer need to roll back.",
+            )
+        })
+    }
+
     /// How many voters answer, and how many there are.
     pub fn voters(&self) -> (usize, usize) {
         let voters: Vec<_> = self.members().into_iter().filter(Member::votes).collect();
@@ -127,7 +174,22 @@ impl Survey {
     }
 }
 
+/// Orders builds from old to new.
+fn build(report: &NodeReport) -> (u32, Vec<u64>) {
+    let numbers = report.version.split('.').map(|part| part.parse().unwrap_or(0));
+    (report.level_known, numbers.collect())
+}
+
 impl Member<'_> {
+    /// Such as `node 2 (bob)`.
+    fn label(&self) -> String {
+        let node = format!("node {}", self.node.place);
+        match self.machine.filter(|it| it.name != node) {
+            Some(machine) => format!("{node} ({})", text::clean(&machine.name)),
+            None => node,
+        }
+    }
+
     pub fn votes(&self) -> bool {
         self.node.role != "learner"
     }

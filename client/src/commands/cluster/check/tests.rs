@@ -1,6 +1,8 @@
 //! What is found in a cluster with one trouble, or with several.
 
-use jam_proto::wire::v1::{ClusterStatusReply, DiskReport, NodeStatus};
+use jam_proto::wire::v1::{
+    ClusterStatusReply, DiskReport, MachineStatus, NodeStatus, ShowFailoverReply,
+};
 
 use super::*;
 
@@ -128,4 +130,17 @@ fn an_outdated_edge_is_found() {
     assert_eq!(with_edge(false), []);
     assert_eq!(with_edge(true), [(Kind::EdgeOutdated, Some(4))]);
     assert_eq!(serde_json::json!(Kind::EdgeOutdated), "edge_outdated");
+}
+
+#[test]
+fn the_nodes_that_are_still_to_be_upgraded_are_named() {
+    let mut survey = well();
+    for (report, version) in survey.reports.iter_mut().zip(["0.2.10", "0.2.9", "0.2.9"]) {
+        report.version = version.to_owned();
+    }
+    let machines = vec![MachineStatus { node: 2, name: "bob".to_owned(), ..Default::default() }];
+    survey.failover = Some(ShowFailoverReply { machines, ..Default::default() });
+    assert_eq!(judge(&survey)[0].what, "An older Jam still runs on node 2 (bob), node 3.");
+    survey.reports.truncate(1);
+    assert!(judge(&survey)[0].what.starts_with("No report came from node 2 (bob), node 3"));
 }

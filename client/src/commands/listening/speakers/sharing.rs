@@ -4,6 +4,7 @@ use std::io::{IsTerminal, stdin};
 
 use crossterm::terminal::is_raw_mode_enabled;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::{self as wire, HouseSpeaker, SpeakerList};
 use serde_json::json;
 
@@ -22,7 +23,7 @@ pub(super) async fn share(
     withdraw: bool,
 ) -> Result<(), Failure> {
     let mut cluster = list::connect(options).await?;
-    let mut list = list::read(&mut cluster).await?;
+    let mut list = read(&mut cluster).await?;
     let speaker = named(&list, name)?.clone();
     if accounts.iter().any(|account| account.trim().is_empty()) {
         return Err(Failure::Usage("an account's name can't be empty".to_owned()));
@@ -52,7 +53,7 @@ pub(super) async fn invite(options: &Options, name: &str, link: &str) -> Result<
     let no_link = |_| Failure::Usage("--invite takes a link from `jam people invite`".to_owned());
     let invite = hex::encode(link.parse::<InviteLink>().map_err(no_link)?.secret.id().0);
     let mut cluster = list::connect(options).await?;
-    let list = list::read(&mut cluster).await?;
+    let list = read(&mut cluster).await?;
     let speaker = own(&list, name)?;
     let object = json!({"id": speaker.id, "name": speaker.name, "invite": invite});
     let id = speaker.id.clone();
@@ -67,7 +68,7 @@ pub(super) async fn invite(options: &Options, name: &str, link: &str) -> Result<
 
 pub(super) async fn take_back(options: &Options, name: &str) -> Result<(), Failure> {
     let mut cluster = list::connect(options).await?;
-    let list = list::read(&mut cluster).await?;
+    let list = read(&mut cluster).await?;
     let speaker = own(&list, name)?;
     let name = text::clean(&speaker.name);
     let mut summary = format!("Nobody has borrowed {name}.");
@@ -98,6 +99,20 @@ pub(super) fn confirm_takeover(options: &Options, speaker: &HouseSpeaker) -> Res
     }
 }
 
+/// Below its feature level no speaker can be shared, and the list alone would not say why.
+async fn read(cluster: &mut ClusterConnection) -> Result<SpeakerList, Failure> {
+    let list = list::read(cluster).await?;
+    let in_force = cluster.status().level;
+    if list.house.is_empty() && in_force < FeatureLevel::HOUSE.0 {
+        let why = format!(
+            "sharing speakers needs feature level {}, and level {in_force} is in force; upgrade every machine and, if the level is held, run `jam cluster feature-level raise`",
+            FeatureLevel::HOUSE
+        );
+        return Err(Failure::refused(ErrorCode::LevelNeeded, why));
+    }
+    Ok(list)
+}
+
 async fn send(
     cluster: &mut ClusterConnection,
     request: wire::ShareSpeakerRequest,
@@ -113,7 +128,7 @@ fn named<'a>(list: &'a SpeakerList, word: &str) -> Result<&'a HouseSpeaker, Fail
     let fitting =
         list.house.iter().filter(|it| it.id == folded || it.name.to_lowercase() == folded);
     fitting.max_by_key(|speaker| speaker.is_own).ok_or_else(|| {
-        let why = "is no speaker that can be shared; only `jam host`, `jam listen --headless` and `jam bridge` can";
+        let why = "is no speaker that can be shared; only `jam host`, `jam listen --headless` and `jam bridge` can, and one that has run since before the upgrade needs a restart";
         Failure::refused(ErrorCode::Invalid, format!("'{}' {why}", text::clean(word)))
     })
 }
