@@ -85,6 +85,10 @@ async fn two_machines_vote_together_and_outlive_the_first() {
     third.done("create Afterparty").await;
     let refusal = third.jam("cluster invite");
     assert!(refusal.to_string().contains("only the founder"), "{refusal}");
+    let refusal = third.jam("cluster replace 1");
+    assert!(refusal.to_string().contains("can't be replaced"), "{refusal}");
+    let check = third.run_jam("cluster check");
+    assert!(check.stdout.contains("no machine can join without this one"), "{check:?}");
     let origin = format!("Origin: http://{}\r\n", first.address());
     let renewed = json_of(&renew(&third, &origin, &login["renewal"]).await)["login"].take();
     let rooms = post(&second, "/web/rooms", &bearer(&renewed["access_token"]), &json!({})).await;

@@ -266,7 +266,7 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
         None if !member.node.alive => found.add(
             Kind::NodeDown,
             format!("does not answer at {}.", text::clean(&member.node.address)),
-            format!("Start it. If its disk is lost, run `jam cluster replace {place}` first."),
+            format!("Start it. If its disk is lost, {}.", lost_disk_advice(survey, member)),
         ),
         Some(_) if member.is_superseded => found.add(
             Kind::NodeSuperseded,
@@ -303,6 +303,19 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
             "Wait: it votes once it has the log and the essential songs. Machines that joined by a token start voting in pairs.",
         ),
         _ => {}
+    }
+}
+
+fn lost_disk_advice(survey: &Survey, member: &Member) -> String {
+    match member.node.place {
+        place if !survey.managed.contains(&member.node.id) => {
+            format!("run `jam cluster replace {place}` first")
+        }
+        1 => "see `jam cluster recover --help`, since no machine can join without this one"
+            .to_owned(),
+        place => format!(
+            "run `jam cluster remove {place}`, and join again with a token from `jam cluster invite`"
+        ),
     }
 }
 

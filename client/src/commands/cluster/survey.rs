@@ -20,6 +20,8 @@ pub(super) struct Survey {
     pub refusing: Vec<u64>,
     /// Places that wait for a new node to start.
     pub waiting: Vec<u64>,
+    /// The ids of members that were set up by `--found` or `--join`.
+    pub managed: Vec<u64>,
     /// `None`: the node is too old to say, or the user may not know.
     pub failover: Option<ShowFailoverReply>,
 }
@@ -44,7 +46,7 @@ impl Survey {
         let asked = cluster.ask("the state of the nodes", async |door, _| {
             door.cluster().inspect(InspectRequest {}).await
         });
-        let InspectReply { status, reports, refusing, waiting } = asked.await?;
+        let InspectReply { status, reports, refusing, waiting, managed } = asked.await?;
         let status = status.ok_or_else(|| malformed("reports without a status"))?;
         if status.nodes.is_empty() {
             let message =
@@ -53,7 +55,7 @@ impl Survey {
         }
         // The reports are needed most when calls fail.
         let failover = Self::failover(cluster).await.unwrap_or_default();
-        Ok(Self { status, reports, refusing, waiting, failover })
+        Ok(Self { status, reports, refusing, waiting, managed, failover })
     }
 
     /// The names of the machines, and which of them the music depends on.

@@ -144,6 +144,13 @@ impl Cluster for ClusterService {
             let message = format!("there is no node {place}; the nodes are {}", places.join(", "));
             return Err(ApiError::NodeUnknown(message).into());
         };
+        // Such a node gets its id and its certificate with a token, and never an id that was used.
+        if self.group.read(|shard| shard.machine(holder.id).is_some()) {
+            let message = format!(
+                "node {place} was set up by --found or --join, so it can't be replaced; if its disk is lost, follow the advice of `jam cluster check`"
+            );
+            return Err(ApiError::Invalid(message).into());
+        }
         // The leader refuses it if a node of this place is up.
         let op = Op::ReplaceNode(ReplaceNode { node: place, holder: holder.id });
         match self.forwarder.propose(op, REPLACE_TIMEOUT).await? {

@@ -33,7 +33,11 @@ impl ClusterService {
         let waiting = self.group.read(|shard| {
             shard.replacements().filter(|(_, node)| waits(*node)).map(|(place, _)| place).collect()
         });
-        let mut reply = InspectReply { status: Some(status), waiting, ..InspectReply::default() };
+        let managed = self.group.read(|shard| {
+            members.iter().map(|it| it.id).filter(|id| shard.machine(*id).is_some()).collect()
+        });
+        let mut reply =
+            InspectReply { status: Some(status), waiting, managed, ..InspectReply::default() };
         for (member, report) in members.iter().zip(reports) {
             match report {
                 Ok(report) => reply.reports.extend(report),

@@ -144,3 +144,12 @@ fn the_nodes_that_are_still_to_be_upgraded_are_named() {
     survey.reports.truncate(1);
     assert!(judge(&survey)[0].what.starts_with("No report came from node 2 (bob), node 3"));
 }
+
+#[test]
+fn a_lost_disk_is_replaced_only_with_fixed_peers() {
+    let mut survey = well();
+    stop(&mut survey, 2);
+    assert!(judge(&survey)[0].advice.contains("`jam cluster replace 2`"));
+    survey.managed = vec![1, 2, 3];
+    assert!(judge(&survey)[0].advice.contains("`jam cluster remove 2`"));
+}
