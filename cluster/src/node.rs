@@ -108,6 +108,14 @@ async fn set_up(
     Ok((managed, Arc::new(certificates)))
 }
 
+/// Such as `node 2 (bob)`.
+fn label(place: u64, managed: Option<&ManagedNode>) -> String {
+    match managed.map(|node| node.machine().name).filter(|name| !name.is_empty()) {
+        Some(name) => format!("node {place} ({name})"),
+        None => format!("node {place}"),
+    }
+}
+
 async fn run_until(
     mut startup: Startup,
     world: World,
@@ -144,7 +152,8 @@ async fn run_until(
     parts.songs_cache_bytes = startup.songs_cache_mb.saturating_mul(1_000_000);
     parts.given_store.clone_from(&startup.songs_store);
     parts.eager_renditions = startup.eager_renditions;
-    parts.fetcher = jam_fetch::Fetcher::new(&parts.world, &startup.allow_fetch);
+    let fetcher = jam_fetch::Fetcher::new(&parts.world, &startup.allow_fetch);
+    parts.fetcher = fetcher.on_machine(&label(config.place, managed.as_ref()));
     parts.music.clone_from(&startup.music);
     parts.oidc.clone_from(&startup.oidc);
     let runtime = doors.runtime();

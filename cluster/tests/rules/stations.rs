@@ -109,7 +109,7 @@ async fn a_check_reaches_the_node_s_own_network_only_if_the_operator_allows_it()
     let flag = format!("--allow-fetch={}", address(1));
     let save = json!({"url": format!("http://{}/", address(1)), "check": true});
     for (flags, warning) in
-        [(vec![], "--allow-fetch 127.0.0.1:7701"), (vec![flag.as_str()], "a web page")]
+        [(vec![], "node 1 does not allow it"), (vec![flag.as_str()], "a web page")]
     {
         let site = Site::start(1, &flags).await;
         let saved = call(&site, &site.operator, "Save", save.clone()).await;

@@ -13,11 +13,16 @@ pub enum Error {
     /// The URL is too long.
     #[error("the address has more than {URL_BYTES_MAX} bytes, the limit")]
     LongUrl,
-    /// This `HOST:PORT` is not on the public internet.
+    /// The host is not on the public internet.
     #[error(
-        "{0} is on the server's own network or another private one; the operator can allow it by starting `jamd` or `jam host` with `--allow-fetch {0}`"
+        "{host} is on a private network, and {machine} does not allow it; an operator can start `jamd` or `jam host` with `--allow-fetch {host}`, on every machine of the cluster"
     )]
-    Private(String),
+    Private {
+        /// As `HOST:PORT`.
+        host: String,
+        /// The one that refused.
+        machine: String,
+    },
     /// No answer, or a broken transfer. Another attempt may succeed.
     #[error("can't fetch from {host}: {why}")]
     Unreachable {

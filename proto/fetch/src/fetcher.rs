@@ -34,6 +34,7 @@ const BUFFER_BYTES_MAX: usize = 64 << 10;
 pub struct Fetcher {
     world: World,
     allowed: Arc<[String]>,
+    machine: Arc<str>,
     /// The system's certificates are loaded when they are first needed.
     tls: Arc<OnceCell<TlsConnector>>,
 }
@@ -41,7 +42,13 @@ pub struct Fetcher {
 impl Fetcher {
     /// `allowed` are the hosts that may be private, from [`address::parse_allowed`].
     pub fn new(world: &World, allowed: &[String]) -> Self {
-        Self { world: world.clone(), allowed: allowed.into(), tls: Arc::default() }
+        let machine = "this machine".into();
+        Self { world: world.clone(), allowed: allowed.into(), machine, tls: Arc::default() }
+    }
+
+    /// Names the machine in refusals, since any node of a cluster may be the one that fetches.
+    pub fn on_machine(self, name: &str) -> Self {
+        Self { machine: name.into(), ..self }
     }
 
     /// Follows redirects, and returns once the headers have arrived, whatever the status.
@@ -126,7 +133,7 @@ impl Fetcher {
         let passes = |it: &String| it.parse::<SocketAddr>().is_ok_and(|it| is_remote(it.ip()));
         match address::is_allowed(url, &self.allowed) || found.iter().all(passes) {
             true => Ok(found),
-            false => Err(Error::Private(name)),
+            false => Err(Error::Private { host: name, machine: self.machine.to_string() }),
         }
     }
 

@@ -95,7 +95,8 @@ async fn a_private_host_gets_no_connection_also_after_a_redirect() {
     for host in ["nas.example:80", "both.example:80", "127.0.0.1:7701", "[::1]:80"] {
         let url = format!("http://{host}/");
         let (fetcher, internet) = network(&[&redirect(&url)], &["nas.example:81"]);
-        let refusal = Err(Error::Private(host.to_owned()));
+        let refusal =
+            Err(Error::Private { host: host.to_owned(), machine: "this machine".to_owned() });
         assert_eq!(text(fetcher.send(get(&url)).await).await, refusal);
         assert_eq!(text(fetcher.send(get("http://a.example/")).await).await, refusal);
         assert_eq!(internet.requests().len(), 1);
@@ -104,8 +105,11 @@ async fn a_private_host_gets_no_connection_also_after_a_redirect() {
 
 #[tokio::test(start_paused = true)]
 async fn the_flag_that_the_refusal_names_allows_the_host() {
-    let refusal = Error::Private("nas.example:80".to_owned()).to_string();
-    assert!(refusal.contains("`--allow-fetch nas.example:80`"), "{refusal}");
+    let strict = network(&[], &[]).0.on_machine("node 2 (bob)");
+    let refusal = text(strict.send(get("http://nas.example/")).await).await;
+    let refusal = refusal.expect_err("it is private").to_string();
+    assert!(refusal.contains("node 2 (bob) does not allow it"), "{refusal}");
+    assert!(refusal.contains("`--allow-fetch nas.example:80`, on every machine"), "{refusal}");
     let (fetcher, _) = network(&[OK], &["nas.example:80"]);
     assert_eq!(text(fetcher.send(get("http://nas.example/")).await).await, Ok("ok".to_owned()));
 }

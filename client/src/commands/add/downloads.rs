@@ -142,7 +142,7 @@ fn file_name(url: &Url) -> String {
 
 fn failure(error: jam_fetch::Error) -> Failure {
     match error {
-        jam_fetch::Error::Private(host) => Failure::refused(
+        jam_fetch::Error::Private { host, .. } => Failure::refused(
             ErrorCode::PrivateHost,
             format!(
                 "this address redirects to {host}, a private host; if you trust it, add the song by its address there"

@@ -20,7 +20,7 @@ pub fn refusal(error: Error) -> ApiError {
     let message = error.to_string();
     let (grpc, code) = match error {
         Error::NotHttp | Error::LongUrl | Error::Invalid(_) => return ApiError::Invalid(message),
-        Error::Private(_) => (Code::PermissionDenied, ErrorCode::PrivateHost),
+        Error::Private { .. } => (Code::PermissionDenied, ErrorCode::PrivateHost),
         Error::Unreachable { .. } | Error::Status { .. } => {
             (Code::FailedPrecondition, ErrorCode::FetchFailed)
         }
