@@ -2,6 +2,7 @@
 
 mod absent_party;
 mod awaited;
+pub(crate) mod cache_size;
 pub(crate) mod channel;
 mod complete;
 mod config_file;
@@ -205,6 +206,7 @@ pub(crate) fn read<V>(
     let read = command.try_get_matches_from_mut(with_plain_offsets(words)).and_then(|matches| {
         volume::VolumeSource::note(&matches);
         channel::note(&matches);
+        cache_size::note(&matches, config_file::sets("cache-mb"));
         let is_room_typed = matches.value_source("default_room") == Some(ValueSource::CommandLine);
         Options::from_arg_matches(&matches)
             .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))

@@ -36,7 +36,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::audio::{self, Channel, OutputSpec, PlayerConfig, Trims};
 use crate::cli::target::Target;
-use crate::cli::{JoinArgs, Options};
+use crate::cli::{JoinArgs, Options, cache_size};
 use crate::error::Failure;
 use crate::listener::output_claim::OutputClaim;
 use crate::listener::speaker::standby::{Assignment, Standby};
@@ -334,7 +334,8 @@ impl Session<'_> {
         let cannot =
             |error| Failure::local(format!("can't use the song cache in {}", dir.display()), error);
         let world = self.options.dialer()?.world().clone();
-        let limit = CacheLimit { mb: self.args.cache_mb, is_beside_node: self.identity.is_host };
+        let mb = cache_size::chosen(self.args.cache_mb);
+        let limit = CacheLimit { mb, is_beside_node: self.identity.is_host };
         DiskCache::for_player(&world, dir.clone(), limit).map_err(cannot)
     }
 

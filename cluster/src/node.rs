@@ -150,6 +150,7 @@ async fn run_until(
     (parts.is_founder, parts.is_legacy) = (local.may_found(), exceptions.is_legacy());
     parts.watchers_max = parts.watchers_max.max(startup.max_connections);
     parts.songs_cache_bytes = startup.songs_cache_mb.saturating_mul(1_000_000);
+    parts.fits_packs_to_disk = startup.fits_packs_to_disk;
     parts.given_store.clone_from(&startup.songs_store);
     parts.eager_renditions = startup.eager_renditions;
     let fetcher = jam_fetch::Fetcher::new(&parts.world, &startup.allow_fetch);

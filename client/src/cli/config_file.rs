@@ -58,6 +58,12 @@ pub(super) fn apply(command: Command) -> Result<Command, Failure> {
     with_defaults(command, &text, &path)
 }
 
+/// Whether the file has a value for this flag. [`apply`] reports a file that can't be used.
+pub(super) fn sets(flag: &str) -> bool {
+    let table = read().ok().flatten().and_then(|(_, text)| text.parse::<Table>().ok());
+    table.is_some_and(|table| table.keys().any(|name| name.replace('_', "-") == flag))
+}
+
 fn read() -> Result<Option<(PathBuf, String)>, Failure> {
     let Some(path) = path() else { return Ok(None) };
     match jam_files::settings::read(&path) {

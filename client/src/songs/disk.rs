@@ -20,15 +20,15 @@ const PART_KEPT: Duration = Duration::from_secs(24 * 3600);
 /// Bytes that are written between two looks at how much there is.
 const LOOK_EVERY_BYTES: u64 = 16 << 20;
 /// The default of `--cache-mb`.
-const CACHE_MB_DEFAULT: u64 = 1024;
+pub(crate) const CACHE_MB_DEFAULT: u64 = 1024;
 /// What a player holds in place of a cache: 25 minutes at 256 kbit/s, or 7 of FLAC.
 const MEMORY_BYTES_BESIDE_NODE: u64 = 48 << 20;
 
 /// How much a player may cache.
 #[derive(Clone, Copy)]
 pub(crate) struct CacheLimit {
-    /// `--cache-mb`.
-    pub mb: u64,
+    /// `--cache-mb`, if it was given.
+    pub mb: Option<u64>,
     /// It is a player of `jam host`.
     pub is_beside_node: bool,
 }
@@ -73,8 +73,8 @@ impl DiskCache {
         folder: PathBuf,
         limit: CacheLimit,
     ) -> io::Result<Self> {
-        let bytes_max = limit.mb.saturating_mul(1 << 20);
-        if limit.mb != CACHE_MB_DEFAULT {
+        let bytes_max = limit.mb.unwrap_or(CACHE_MB_DEFAULT).saturating_mul(1 << 20);
+        if limit.mb.is_some() {
             return Self::open(world, folder, bytes_max);
         }
         if limit.is_beside_node {
@@ -342,10 +342,12 @@ mod tests {
             let limit = CacheLimit { mb, is_beside_node: true };
             DiskCache::for_player(&other.world, other.folder.clone(), limit).expect("opens")
         };
-        let cache = open(CACHE_MB_DEFAULT);
+        let cache = open(None);
         assert!(!cache.make_room(1, BTreeSet::new).expect("nothing to do"));
         assert!(cache.load(&hash).expect("readable").is_some());
-        assert!(open(5).make_room(1, BTreeSet::new).expect("nothing to evict"));
+        assert!(
+            open(Some(CACHE_MB_DEFAULT)).make_room(1, BTreeSet::new).expect("nothing to evict")
+        );
     }
 
     #[test]

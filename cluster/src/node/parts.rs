@@ -83,6 +83,7 @@ pub(super) struct Parts {
     pub ladder: Vec<u32>,
     pub eager_renditions: bool,
     pub packs_bytes: u64,
+    pub fits_packs_to_disk: bool,
     pub songs_cache_bytes: u64,
     pub hot_bytes: u64,
     pub forget_after: Duration,
@@ -149,6 +150,7 @@ impl Parts {
             ladder: config.renditions.clone(),
             eager_renditions: false,
             packs_bytes: config.packs_bytes,
+            fits_packs_to_disk: false,
             songs_cache_bytes: u64::MAX,
             hot_bytes: config.hot_bytes,
             forget_after: config.forget_after,
@@ -237,8 +239,7 @@ impl Parts {
         let forwarder = Forwarder::new(group.clone(), links, metrics, cluster_id.clone());
         let cluster = SongCluster { group: group.clone(), forwarder: forwarder.clone() };
         let open = || -> std::io::Result<_> {
-            let free_bytes = self.world.disk.free_bytes(&self.data).unwrap_or(u64::MAX);
-            let bytes_max = packs_limit(self.packs_bytes, free_bytes);
+            let bytes_max = self.packs_limit();
             let room = group.disk_room();
             let packs = PackStore::open_for_large_songs(&self.world, &self.data, bytes_max, room)?;
             let cluster = Arc::new(cluster);
@@ -295,13 +296,13 @@ impl Parts {
         tasks.spawn(jam_people::erase_forgotten(group.clone()));
         people
     }
-}
 
-/// The default of `--packs-mb` shrinks to a twentieth of the free space.
-fn packs_limit(configured_bytes: u64, free_bytes: u64) -> u64 {
-    const DEFAULT_BYTES: u64 = jam_api::config::PACKS_MB_DEFAULT * 1_000_000;
-    match configured_bytes {
-        DEFAULT_BYTES => DEFAULT_BYTES.min(free_bytes / 20),
-        bytes => bytes,
+    /// The default of `--packs-mb` shrinks to a twentieth of the free space.
+    fn packs_limit(&self) -> u64 {
+        if !self.fits_packs_to_disk {
+            return self.packs_bytes;
+        }
+        let free_bytes = self.world.disk.free_bytes(&self.data).unwrap_or(u64::MAX);
+        self.packs_bytes.min(free_bytes / 20)
     }
 }

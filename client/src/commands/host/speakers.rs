@@ -9,6 +9,7 @@ use tokio::time::sleep;
 
 use super::banner;
 use super::party::Party;
+use crate::cli::cache_size;
 use crate::cli::target::Target;
 use crate::commands::bridge;
 use crate::error::Failure;
@@ -38,6 +39,6 @@ async fn serve(party: &Party<'_>) -> Result<(), Failure> {
     let listens_on = (!has_both_families).then_some(args.listen.ip());
     flags.bridge_address = flags.bridge_address.or(listens_on);
     let target = Target::new(user, user.find().await?, room.clone());
-    let cache = CacheLimit { mb: args.cache_mb, is_beside_node: true };
+    let cache = CacheLimit { mb: cache_size::chosen(args.cache_mb), is_beside_node: true };
     bridge::serve(user, target, &flags, true, cache, pending()).await
 }

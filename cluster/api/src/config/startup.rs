@@ -3,7 +3,8 @@
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use clap::Parser;
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Command, FromArgMatches, Parser};
 use jam_features::library::sources::MusicFolder;
 use jam_songs::blobs::MirrorStore;
 use jam_world::Disk;
@@ -14,7 +15,7 @@ use super::managed::{Managed, ManagedFlags};
 use super::music::MusicFlags;
 use super::oidc::{Oidc, OidcFlags};
 use super::values::resolve;
-use super::{Args, Config, ConfigError};
+use super::{Args, Config, ConfigError, PACKS_MB_DEFAULT};
 use crate::server::{CLIENTS_MAX, Proxies, check_descriptors};
 
 const SONGS_CACHE_MB: u64 = 8192;
@@ -25,6 +26,9 @@ const SONGS_CACHE_MB: u64 = 8192;
 #[command(name = "jamd")]
 #[non_exhaustive]
 pub struct CommandLine {
+    // Before `args`, which takes its values out of the matches.
+    #[command(flatten)]
+    packs: PacksSource,
     /// The flags that make up a [`Config`].
     #[command(flatten)]
     pub args: Args,
@@ -65,6 +69,33 @@ pub struct CommandLine {
     oidc: OidcFlags,
 }
 
+/// Whether `--packs-mb` was left out, which its value does not show. It adds no flag.
+#[derive(Clone, Copy, Debug)]
+struct PacksSource {
+    is_default: bool,
+}
+
+impl FromArgMatches for PacksSource {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        Ok(Self { is_default: matches.value_source("packs_mb") == Some(ValueSource::DefaultValue) })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+impl clap::Args for PacksSource {
+    fn augment_args(command: Command) -> Command {
+        command
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        command
+    }
+}
+
 /// A validated [`CommandLine`].
 #[derive(Clone, Debug)]
 pub struct Startup {
@@ -84,6 +115,9 @@ pub struct Startup {
     pub max_connections: usize,
     #[doc(hidden)]
     pub songs_cache_mb: u64,
+    /// `--packs-mb` was not given, so the limit shrinks on a small disk.
+    #[doc(hidden)]
+    pub fits_packs_to_disk: bool,
     /// Takes the place of `--songs-store`.
     #[doc(hidden)]
     pub songs_store: Option<Arc<dyn MirrorStore>>,
@@ -152,6 +186,7 @@ impl From<Config> for Startup {
             local_ipv6: false,
             max_connections: CLIENTS_MAX,
             songs_cache_mb: SONGS_CACHE_MB,
+            fits_packs_to_disk: false,
             songs_store: None,
             eager_renditions: false,
             exceptions: Exceptions::default(),
@@ -166,6 +201,7 @@ impl CommandLine {
     /// Validates the flags against each other and against the data folder. Changes nothing.
     pub fn check(self, disk: &dyn Disk) -> Result<Startup, ConfigError> {
         let Self {
+            packs,
             mut args,
             managed,
             acme,
@@ -188,6 +224,7 @@ impl CommandLine {
                     .to_owned(),
             ));
         }
+        let fits_packs_to_disk = packs.is_default && args.packs_mb == PACKS_MB_DEFAULT;
         let music = music.check().map_err(ConfigError::Usage)?;
         let max_connections = max_connections.map(|count| count as usize);
         max_connections.map_or(Ok(()), check_descriptors).map_err(ConfigError::Usage)?;
@@ -236,6 +273,7 @@ impl CommandLine {
             local_ipv6,
             max_connections,
             songs_cache_mb,
+            fits_packs_to_disk,
             songs_store: None,
             eager_renditions,
             exceptions,
@@ -310,6 +348,19 @@ mod tests {
             let given = lenient.try_get_matches_from(words.split_whitespace()).expect("flags");
             let implied = implied_flags(&given, disk.as_ref()).expect("they fit");
             assert_eq!(implied.contains(&"--local-ipv6".to_owned()), is_implied, "{flag}");
+        }
+    }
+
+    #[test]
+    fn only_the_default_of_packs_mb_is_fitted_to_the_disk() {
+        let disk = jam_world::World::real().disk;
+        for (flag, is_fitted) in [("", true), ("--packs-mb=8192", false)] {
+            let words = format!(
+                "jamd --id=1 --data=missing --listen=127.0.0.1:7701 --peers=1=127.0.0.1:7701 {flag}"
+            );
+            let line = CommandLine::try_parse_from(words.split_whitespace()).expect("flags");
+            let startup = line.check(disk.as_ref()).expect("valid");
+            assert_eq!(startup.fits_packs_to_disk, is_fitted, "{flag}");
         }
     }
 
