@@ -311,8 +311,7 @@ fn lost_disk_advice(survey: &Survey, member: &Member) -> String {
         place if !survey.managed.contains(&member.node.id) => {
             format!("run `jam cluster replace {place}` first")
         }
-        1 => "see `jam cluster recover --help`, since no machine can join without this one"
-            .to_owned(),
+        1 => "restore a backup, since no machine can join without this one".to_owned(),
         place => format!(
             "run `jam cluster remove {place}`, and join again with a token from `jam cluster invite`"
         ),
