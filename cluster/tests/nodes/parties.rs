@@ -95,6 +95,6 @@ async fn a_restore_warns_root_about_ownership() {
     let jam = Jam::at(&cluster, &[1]);
     jam.done(&["cluster", "backup", "backup.jam"]).await;
     let steps = jam.run(&["cluster", "restore", "backup.jam", "--data=new"]).stdout;
-    assert!(steps.contains("the lowest id"), "{steps}");
+    assert!(steps.contains("the lowest id") && steps.contains("jamd --found"), "{steps}");
     assert_eq!(steps.contains("chown -R jam: new"), rustix::process::geteuid().is_root());
 }

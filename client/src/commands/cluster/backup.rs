@@ -203,7 +203,8 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
     let mut steps = format!(
         "{0} is ready. To start the new cluster:\n  \
          1. Stop every node of the old cluster, and move its data folder away.\n  \
-         2. Start the node with the lowest id in --peers with --data {0}, and the others with empty folders.\n  \
+         2. Run `jamd --found --data {0}`, log in, and join the others with empty folders and new tokens from `jam cluster invite`.\n     \
+         With fixed peers, give that folder to the node with the lowest id in --peers, and start the others with empty folders.\n  \
          3. Run `jam cluster check` until no node lacks songs. Until then only that folder has them.\n\
          For a party, run `jam host --data {0} DIR` with your music folder instead.\n\
          Everybody has to log in again, and guests need new links.\n\
