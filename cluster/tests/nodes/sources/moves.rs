@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use jam_proto::level::FeatureLevel;
 use serde_json::Value;
 
 use super::edits::edited;
@@ -188,6 +189,35 @@ async fn a_doubled_library_merges_after_the_upgrade_except_for_a_differing_copy(
     assert_eq!(jam.done(&["likes", "--user=bob"]).await["id"], "song-1");
     jam.done(&["like", "song-6", "--user=cat"]).await;
     assert_eq!(jam.done(&["likes", "--user=cat"]).await["id"], "song-2");
+}
+
+#[tokio::test]
+async fn an_upgrade_reads_the_bpm_tags_and_keeps_ids_and_copies() {
+    let music = Music::new();
+    // Jam measures no tempo that is this fast.
+    music.write("1.wav", &song(1, 6, "TBPM=300"));
+    let mut cluster = Cluster::of_nodes(1, &["--renditions=none"]);
+    cluster.set_flags(1, &[&music.flag(), "--level-max=13"]);
+    cluster.run(1);
+    until(&cluster.address(1), |status| status.items == 1).await;
+    let jam = Jam::at(&cluster, &[1]);
+    jam.done(&["like", "song-1", "--user=ann"]).await;
+    until(&cluster.address(1), |status| status.copied == 1).await;
+    let before = copies(&jam);
+    cluster.kill(1);
+
+    cluster.set_flags(1, &[&music.flag()]);
+    cluster.run(1);
+    wait("the feature level", async || {
+        (cluster.status(1).await.ok()?.level == FeatureLevel::CURRENT.0).then_some(())
+    })
+    .await;
+    wait("the tag", async || {
+        let fast = jam.done(&["playlist", "smart", "Fast", "tempo is 300", "--user=ann"]).await;
+        (fast["songs"] == 1).then_some(())
+    })
+    .await;
+    assert_eq!(copies(&jam), before);
 }
 
 #[tokio::test]

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_files::names;
+use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemId, Source, SourceId};
 use jam_proto::wire::v1::{SkippedFile, SourceStatus};
 use jam_subsonic::client::{Account, Client};
@@ -58,6 +59,8 @@ pub(super) struct State {
     pub scan_problem: String,
     pub files_seen: u32,
     pub scanned_unix: i64,
+    /// The feature level at which the last scan began.
+    pub scan_level: Option<FeatureLevel>,
     pub unindexed: Arc<BTreeMap<PathBuf, Unindexed>>,
     /// What the last scan could not read.
     pub obstacles: BTreeMap<PathBuf, Obstacle>,

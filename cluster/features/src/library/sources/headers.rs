@@ -14,10 +14,10 @@ use jam_proto::wire::log::v1::{ItemDetails, ItemFile};
 use jam_world::Cursor;
 use prost::Message;
 
-use super::Sources;
 use super::folder::{Folder, Unindexed};
 use super::root::{Root, unreadable};
 use super::walk::{Changed, Images, Siblings, name};
+use super::{Sources, stamp};
 use crate::library::details::{self, LIMITS, paths};
 
 const LEVEL_INTERVAL: Duration = Duration::from_millis(200);
@@ -27,15 +27,19 @@ const SPLIT_ADVICE: &str =
     "add an audiobook with `jam podcast add FILE`, or split music with a cue sheet";
 
 impl Sources {
-    /// From feature level 12 on, more of each header is stored. After a rolling upgrade, that level comes later than the first scan.
+    /// Some feature levels store more of each header. After an upgrade, such a level may come later than the first scan.
     pub async fn rescan_after_upgrade(self: Arc<Self>) {
-        let (level, mut was_older) = (|| self.changes.group.read(|state| state.level()), false);
-        while !self.folders.is_empty() && level() < FeatureLevel::HOUSEHOLD {
-            was_older |= level() == FeatureLevel::LIBRARY;
+        let mut known = 0;
+        while !self.folders.is_empty() && known < stamp::salt(FeatureLevel::CURRENT) {
             tokio::time::sleep(LEVEL_INTERVAL).await;
-        }
-        if was_older {
-            self.folders.iter().for_each(Folder::request_scan);
+            let salt = stamp::salt(self.changes.group.read(|state| state.level()));
+            let is_outdated = |folder: &&Folder| {
+                folder.state.borrow().scan_level.is_some_and(|level| stamp::salt(level) < salt)
+            };
+            if salt > known {
+                self.folders.iter().filter(is_outdated).for_each(Folder::request_scan);
+            }
+            known = salt;
         }
         // A node stops when one of its tasks ends.
         std::future::pending().await

@@ -174,6 +174,7 @@ impl<'a> Scan<'a> {
         };
         let is_first = folder.state.borrow().scanned_unix == 0;
         let level = changes.group.read(Shard::level);
+        folder.state.send_modify(|state| state.scan_level = Some(level));
         let walk = folder.root.clone().run(Lane::Scan, move |root| {
             let walk = Walk::new(root).map(|walk| walk.at_level(level));
             walk.map(|walk| walk.for_scan((&known, source), unindexed, notifications, is_first))

@@ -5,6 +5,7 @@
 
 use std::path::Path;
 
+use jam_proto::level::FeatureLevel;
 use jam_proto::wire::log::v1::ItemFile;
 use jam_world::{Stat, system};
 
@@ -12,6 +13,12 @@ use crate::library::details::hash;
 
 pub(super) fn of(stat: &Stat, companions: u32) -> u64 {
     u64::from(companions) << 32 | u64::from(with_path(Path::new(""), stat) as u32)
+}
+
+/// Rises with each feature level that stores more of a header. It goes into the high half, so files are read again, and their
+/// copies stay valid.
+pub(super) fn salt(level: FeatureLevel) -> u32 {
+    u32::from(level >= FeatureLevel::HOUSEHOLD) + u32::from(level >= FeatureLevel::COLLECTION)
 }
 
 pub(super) fn with_path(path: &Path, stat: &Stat) -> u64 {

@@ -115,9 +115,9 @@ impl Walk {
         Self { unindexed_before, notifications: Some(notifications), ..self }
     }
 
-    /// From feature level 12 on, more of each header is stored, so files that were read before count as changed.
+    /// Files that were read at a feature level that stores less of each header count as changed.
     pub fn at_level(self, level: FeatureLevel) -> Self {
-        Self { salt: (level >= FeatureLevel::HOUSEHOLD).into(), ..self }
+        Self { salt: stamp::salt(level), ..self }
     }
 
     pub fn is_done(&self) -> bool {

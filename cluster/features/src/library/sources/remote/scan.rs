@@ -72,7 +72,9 @@ async fn scan(
     let mut batch = Batch::new(changes, source, library.source(source).map_or(0, |it| it.batches));
     let (limit, earlier) = (folder.settings.items_max, library.clone());
     let mut diff = changes.compute(move || Diff::new(&library, source, limit)).await?;
-    diff.stores_bpm = changes.group.read(|state| state.level() >= FeatureLevel::COLLECTION);
+    let level = changes.group.read(|state| state.level());
+    folder.state.send_modify(|state| state.scan_level = Some(level));
+    diff.stores_bpm = level >= FeatureLevel::COLLECTION;
     for _ in 0..2 {
         let listed = index(changes, folder, server, &mut diff, &mut batch).await?;
         batch.commit().await?;
