@@ -72,6 +72,34 @@ fn silence_follows_the_last_song_and_cancelling_brings_everything_back() {
 }
 
 #[test]
+fn a_song_that_waits_behind_a_station_counts_as_played_and_not_as_added() {
+    for repeat in [Repeat::Off, Repeat::All] {
+        let mut jam = Jam::at_level(FeatureLevel::SCHEDULED, &[40, 5]);
+        jam.play_album(0);
+        jam.does(CAT, Control::Request(vec![41], false));
+        assert_eq!(jam.send(ANN, Command::Repeat { repeat }), Ok(()));
+        jam.catch_up();
+        jam.now = jam.now + Flicks::from_secs(23);
+        jam.go_live(ANN, "station");
+        let before = jam.waiting_at();
+        jam.added.clear();
+
+        jam.does(DAN, Control::Request(vec![42], false));
+        assert_eq!(jam.hear_request(), Some(42));
+        assert_eq!(jam.waiting_at(), before);
+        // The song has not sounded again when this request comes.
+        jam.does(DAN, Control::Request(vec![43], false));
+        assert_eq!(jam.waiting_at(), (Some(43), Flicks::ZERO));
+        jam.last_song(true);
+
+        assert!(jam.added.contains(&42) && !jam.added.contains(&1), "{:?}", jam.added);
+        assert_eq!(jam.set_list(), [1, 42, 43]);
+        let history = Vec::from_iter(jam.room().history_at(jam.now).iter().map(|it| it.track));
+        assert_eq!(history, [1, 42].map(track));
+    }
+}
+
+#[test]
 fn nothing_gets_behind_the_last_song() {
     let mut jam = party();
     jam.does(ANN, Control::Radio(153, true));

@@ -2,7 +2,7 @@
 
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::error_code::ErrorCode;
-use jam_proto::event::Entry;
+use jam_proto::event::{Entry, EventKind};
 use jam_proto::ids::{EntryId, RoomCode, SessionId, TrackId};
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::library::{ItemId, SourceId};
@@ -38,6 +38,8 @@ pub struct Jam {
     pub entry_bytes_max: usize,
     /// Songs that were requested by their bytes, which no scan could bring back.
     pub uploads: Vec<Song>,
+    /// The songs that listeners were told somebody had added.
+    pub added: Vec<Song>,
     listener: Option<Room>,
     sent: u64,
 }
@@ -69,10 +71,19 @@ impl Jam {
     }
 
     pub fn at_level(level: FeatureLevel, lengths: &[u32]) -> Self {
-        let (shard, albums, now, switched_by, entry_bytes_max, uploads, listener, sent) =
+        let (shard, albums, now, switched_by, entry_bytes_max, uploads, added, listener, sent) =
             Default::default();
-        let mut jam =
-            Self { shard, albums, now, switched_by, entry_bytes_max, uploads, listener, sent };
+        let mut jam = Self {
+            shard,
+            albums,
+            now,
+            switched_by,
+            entry_bytes_max,
+            uploads,
+            added,
+            listener,
+            sent,
+        };
         jam.apply(Op::RaiseLevel(log::RaiseLevel { level: level.0 }));
         jam.set_online(true);
         let mut songs = 1..;
@@ -97,6 +108,11 @@ impl Jam {
         self.entry_bytes_max = self.entry_bytes_max.max(entry.encoded_len());
         let applied = self.shard.apply(1, &entry);
         for event in applied.events.iter().flat_map(|(_, events)| events) {
+            if let EventKind::Enqueued { entry, .. } = &event.kind
+                && !event.by.is_upkeep()
+            {
+                self.added.push(song_of_track(entry.track));
+            }
             match &mut self.listener {
                 Some(room) => room.fold(event).expect("events come in order"),
                 none => *none = Room::begin(event),

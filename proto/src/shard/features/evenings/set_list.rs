@@ -7,7 +7,7 @@ use super::recap::keep_only_recap;
 use super::table::edit_evening;
 use crate::author::User;
 use crate::event::{Entry, EventKind};
-use crate::ids::RoomCode;
+use crate::ids::{EntryId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::room::Span;
 use crate::shard::{Shard, Times};
@@ -78,6 +78,18 @@ impl Shard {
         for span in spans.take(SONGS_MAX).collect::<Vec<_>>() {
             list_span(self, code, &Span { playing: span.playing && !is_alone, ..span });
         }
+    }
+
+    /// Whether a room's current entry has sounded, as far as its set list knows.
+    pub(in crate::shard::features) fn has_sounded(
+        &mut self,
+        code: &RoomCode,
+        entry: EntryId,
+        times: Times,
+    ) -> bool {
+        self.extend_set_list(code, times.audible);
+        let last = self.features.evenings.last_listed(code);
+        last.is_some_and(|it| it.entry == entry.0 && it.ended.is_none())
     }
 
     /// Shared time stands still while all nodes are off. Reports of plays carry the date, and so reveal such a break.

@@ -4,6 +4,7 @@ mod announcements;
 mod plan;
 mod withheld;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use self::plan::{Plan, Planned, moves};
@@ -13,6 +14,7 @@ use crate::author::Author;
 use crate::command::Command;
 use crate::event::{Entry, Event, EventKind, Song};
 use crate::ids::{EntryId, RoomCode};
+use crate::level::FeatureLevel;
 use crate::library::ItemId;
 use crate::order::{Order, Row, RowId, Switch};
 use crate::room::Room;
@@ -38,6 +40,8 @@ struct Update<'a> {
     shard: &'a mut Shard,
     act: Act<'a>,
     order: Order,
+    /// The rows that had an entry before.
+    queued: BTreeSet<RowId>,
     events: Vec<Event>,
     uncopied: Option<ItemId>,
 }
@@ -110,7 +114,8 @@ impl<'a> Update<'a> {
     fn run(shard: &'a mut Shard, order: Order, cause: &Cause, act: Act<'a>) -> Self {
         shard.extend_set_list(act.code, act.times.audible);
         shard.features.orders.current.remove(act.code);
-        let mut update = Self { shard, act, order, events: Vec::new(), uncopied: None };
+        let queued = order.entries.values().copied().collect();
+        let mut update = Self { shard, act, order, queued, events: Vec::new(), uncopied: None };
         if let Cause::Edit(Some(kind)) = cause {
             update.append_command(kind.clone(), act.by);
         }
@@ -248,7 +253,11 @@ impl<'a> Update<'a> {
         let id = self.room().next_entry_at(self.at());
         let gain = song.own_gain.unwrap_or_default();
         let entry = Entry { id, song, added_by: row.by.clone(), gain };
-        self.append(EventKind::Enqueued { entry, before }, &row.by);
+        // Nobody has added a song that only returns to the queue.
+        let returns = self.shard.level >= FeatureLevel::SCHEDULED
+            && (row.is_from_list || self.queued.contains(&row.id));
+        let by = if returns { Author::upkeep() } else { row.by.clone() };
+        self.append(EventKind::Enqueued { entry, before }, &by);
         if let Some(item) = row.item {
             self.shard.edit_item(item, |item| item.used = self.act.times.aged);
         }

@@ -5,6 +5,7 @@ use super::Act;
 use super::entries::Cause;
 use crate::author::Author;
 use crate::event::{Event, EventKind};
+use crate::level::FeatureLevel;
 use crate::order::{Order, Row, RowId};
 use crate::shard::Shard;
 use crate::time::Flicks;
@@ -40,7 +41,7 @@ impl Shard {
         self.store_order(order, Cause::Upkeep, act)
     }
 
-    /// Makes the first new request current, if one is ready. The current song goes back to wait, and not into the history.
+    /// Makes the first new request current, if one is ready. The current song goes back to wait, and *Previous* does not lead to it.
     pub(in crate::shard::features) fn defer_for_request(
         &mut self,
         first: u64,
@@ -65,8 +66,14 @@ impl Shard {
         });
         order.defer_current();
         order.begin(request);
-        let removed = EventKind::Removed { entry: entry.id };
-        let events = self.store_order(order, Cause::Skip(removed), act);
+        // A removed entry leaves the room's history and its set list, and the song may never return.
+        let is_played = self.level >= FeatureLevel::SCHEDULED
+            && self.has_sounded(act.code, entry.id, act.times);
+        let left = match is_played {
+            true => EventKind::Skipped { entry: entry.id },
+            false => EventKind::Removed { entry: entry.id },
+        };
+        let events = self.store_order(order, Cause::Skip(left), act);
         self.follow_picks(act);
         Some((events, deferred))
     }
