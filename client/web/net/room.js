@@ -26,6 +26,8 @@ export class Room extends EventTarget {
   you = null;
   /** This person's requests that others have removed lately. @type {import('../wire.js').RemovedRequest[]} */
   removed = [];
+  /** Whether requests were closed when `removed` came. */
+  isRemovedWhileClosed = false;
   /** @type {Here} */
   here = { total: 0, listeners: [] };
   /** `stale`: the node hears no leader. @type {'connecting' | 'live' | 'stale' | 'lost'} */
@@ -168,6 +170,7 @@ export class Room extends EventTarget {
         break;
       case 'removed':
         this.removed = message.requests;
+        this.isRemovedWhileClosed = !!message.requests_closed;
         this.dispatchEvent(new Event('removed'));
         return;
       case 'here':

@@ -137,13 +137,17 @@ impl Told {
         author: &Author,
     ) -> Result<usize, End> {
         let user = User::of(author);
-        let removed = web.rooms.group.read(|it| removed::requests_of(it, &visitor.room, &user));
+        // The page may get the state that closes requests only after this message.
+        let (removed, is_closed) = web.rooms.group.read(|it| {
+            (removed::requests_of(it, &visitor.room, &user), it.are_requests_closed(&visitor.room))
+        });
         if removed == self.removed {
             return Ok(0);
         }
         let describe = |it: &RemovedRequest| json!({"row": it.row, "title": it.title, "by": it.by});
         let requests: Vec<_> = removed.iter().map(describe).collect();
-        let message = encode(&json!({"type": "removed", "requests": requests}));
+        let message =
+            encode(&json!({"type": "removed", "requests": requests, "requests_closed": is_closed}));
         let bytes = message.len();
         socket.send(message).await?;
         self.removed = removed;

@@ -25,6 +25,9 @@ impl Removals {
         };
         Some(match by.is_empty() {
             true => format!("{what} can no longer be played here"),
+            false if page.requests_closed => {
+                format!("requests are closed, so {what} will not be played")
+            }
             false => format!("{} removed {what}", text::clean(by)),
         })
     }
@@ -53,5 +56,8 @@ mod tests {
         assert_eq!(news(&[("r1", "ann"), ("r2", "ann")]), None);
         let told = news(&[("r3", ""), ("r4", "")]);
         assert_eq!(told.as_deref(), Some("2 of your requests can no longer be played here"));
+        let told = removals.news(&OrderPage { requests_closed: true, ..page(&[("r5", "ann")]) });
+        let closed = "requests are closed, so your request Reef will not be played";
+        assert_eq!(told.as_deref(), Some(closed));
     }
 }
