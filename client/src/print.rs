@@ -9,6 +9,7 @@ pub(crate) mod log;
 pub(crate) mod lyrics;
 pub(crate) mod output;
 pub(crate) mod rows;
+pub(crate) mod schedule;
 pub(crate) mod speakers;
 pub mod template;
 pub mod text;

@@ -61,6 +61,12 @@ impl Author {
         Self::from("the schedule")
     }
 
+    /// Whether it is the name on what a weekly time does.
+    #[doc(hidden)]
+    pub fn is_schedule(&self) -> bool {
+        *self == Self::schedule()
+    }
+
     /// Whether its entries are announcements rather than songs.
     #[doc(hidden)]
     pub fn is_announcement(&self) -> bool {

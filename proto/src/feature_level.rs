@@ -63,7 +63,8 @@ impl FeatureLevel {
     pub const LIVE: Self = Self(17);
     /// Scrobbling, smart playlists and the details of artists.
     pub const COLLECTION: Self = Self(17);
-    /// The last song follows an announcement that is playing, and the events of a weekly time name the schedule.
+    /// The last song follows an announcement that is playing, and the events of a weekly time name the schedule. A time may
+    /// start a station or a daily mix, and one that closes a room takes effect however late.
     pub const SCHEDULED: Self = Self(18);
     /// The highest that this build knows.
     pub const CURRENT: Self = Self(18);

@@ -19,7 +19,7 @@ use crate::cli::target::Target;
 use crate::cli::{Options, ScheduleVerb, StartArgs, TimeVerb, When};
 use crate::error::Failure;
 use crate::print::output::{Output, unwritten};
-use crate::print::text;
+use crate::print::{schedule, text};
 use crate::songs::order::Plan;
 use crate::songs::prepare::Preparer;
 use crate::songs::upload::upload;
@@ -126,29 +126,30 @@ impl Editor<'_> {
 
     /// The id of the music that words stand for.
     async fn music(&self, words: &str) -> Result<String, Failure> {
-        if !stations::is_id(words) {
-            let mut catalog = Catalog::of(self.options, &self.target)?;
-            let failure = match catalog.best_match(words, "").await {
-                Ok(row) => return Ok(row.id),
-                Err(failure) => failure,
-            };
-            if failure.code() != ErrorCode::ItemUnknown {
-                return Err(failure);
-            }
+        if words.replace(' ', "-").eq_ignore_ascii_case(wire::WeeklyTime::DAILY_MIX) {
+            return Ok(wire::WeeklyTime::DAILY_MIX.to_owned());
+        }
+        let mut catalog = Catalog::of(self.options, &self.target)?;
+        let best = catalog.search_widely(words, ("", &["genre"]), 0, 1).await?.rows.pop();
+        let full_match = best.filter(|row| !row.close);
+        // As in `jam play`, a whole title goes first, and then the whole name of a station.
+        if full_match.as_ref().is_none_or(|row| row.title.to_lowercase() != words.to_lowercase()) {
             let found = stations::matching(self.options, &mut catalog.cluster, words).await;
-            if found.unwrap_or_default().is_empty() {
-                return Err(failure);
+            // A guest has no stations.
+            let found = found.unwrap_or_default();
+            let is_named = found.iter().any(|station| stations::is_named(station, words));
+            if is_named || !found.is_empty() && full_match.is_none() {
+                return Ok(stations::choose(&found, words)?.id.clone());
             }
         }
-        let message = "a schedule can't start a station; choose a playlist, an album or a song";
-        Err(Failure::refused(ErrorCode::Invalid, message))
+        Ok(catalog.best_match(words, "").await?.id)
     }
 
     async fn start(&self, args: StartArgs) -> Result<wire::WeeklyTime, Failure> {
         let words = args.words.join(" ");
         let list = if words.is_empty() && (args.all || args.shuffle) {
             Selection::Library.to_string()
-        } else if words.is_empty() || words == LIKES || is_id(&words) {
+        } else if words.is_empty() || words == LIKES || is_id(&words) || stations::is_id(&words) {
             words
         } else {
             self.music(&words).await?
@@ -179,7 +180,7 @@ impl Editor<'_> {
     /// Only misses that were printed are dismissed, so none is lost unread.
     async fn dismiss(&mut self) -> Result<(), Failure> {
         let misses = self.read().await?.misses;
-        misses.iter().for_each(|miss| self.output.show(|| json!(miss), || show::miss(miss)));
+        misses.iter().for_each(|miss| self.output.show(|| json!(miss), || schedule::miss(miss)));
         match misses.last() {
             None => self.output.remark("no time was missed"),
             Some(_) if unwritten().is_some() => {}

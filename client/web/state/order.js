@@ -145,6 +145,7 @@ function ofEntries(entries, offset, total, firstMs) {
     can_restore_lists: false,
     wall_text: '',
     missed_times: 0,
+    last_miss: null,
     isWhole: false,
   };
 }

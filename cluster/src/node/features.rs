@@ -19,6 +19,7 @@ use jam_features::library::queueing::Queueing;
 use jam_features::library::radio::Recommender;
 use jam_features::library::refill::RefillCursors;
 use jam_features::library::schedule::ScheduleService;
+use jam_features::library::schedule::music::ScheduledMusic;
 use jam_features::library::schedule::run::RunSchedules;
 use jam_features::library::stations::StationService;
 use jam_features::listening::offline::OfflineService;
@@ -69,8 +70,13 @@ impl Parts {
         self.open_radio(joined, &queueing.changes, &recommender, routes, tasks);
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));
         tasks.spawn(self.leader(joined.group).repeat(FillOrders::new(queueing.clone())));
-        tasks.spawn(self.leader(joined.group).repeat(RunSchedules::new(queueing.clone())));
-        let schedule = Arc::new(ScheduleService { queueing: queueing.clone() });
+        let music = ScheduledMusic {
+            queueing: queueing.clone(),
+            recommender: recommender.clone(),
+            fetcher: self.fetcher.clone(),
+        };
+        tasks.spawn(self.leader(joined.group).repeat(RunSchedules::new(music.clone())));
+        let schedule = Arc::new(ScheduleService { queueing: queueing.clone(), music });
         routes.add_schedule(&schedule, REQUEST_BYTES_MAX);
         let blobs = joined.blobs.clone();
         let leader = self.leader(joined.group);

@@ -13,7 +13,12 @@ use jam_proto::live::chunk::number_at;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::live_chunks_client::LiveChunksClient;
 use jam_proto::wire::v1::live_client::LiveClient;
-use jam_proto::wire::v1::{FetchChunksRequest, ShowLiveRequest, StartLiveRequest, StatusRequest};
+use jam_proto::wire::v1::schedule_client::ScheduleClient;
+use jam_proto::wire::v1::stations_client::StationsClient;
+use jam_proto::wire::v1::{
+    FetchChunksRequest, SaveStationRequest, SaveTimeRequest, ShowLiveRequest, ShowScheduleRequest,
+    StartLiveRequest, StatusRequest, WeeklyTime,
+};
 use jam_world::Stream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
@@ -219,4 +224,49 @@ async fn an_address_without_a_stream_is_refused_and_leaves_the_room_alone() {
         assert_eq!(shown.expect("an answer").into_inner().stream, stream, "{path}");
         assert_eq!(station.served().requests - before, requests, "{path}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_alarm_starts_a_station_and_is_reported_if_that_stays_down() {
+    let allowed = format!("--allow-fetch={}", address(CLIENT));
+    let cluster = Cluster::start(1, &[allowed.as_str()]).await;
+    let station = Station::start(&cluster).await;
+    let mut session = Session::open(&cluster, 1, 1).await;
+    let room = create(&cluster, &mut session, 1).await;
+    let user = "user 1".to_owned();
+    let schedule = ScheduleClient::new(cluster.channel(1));
+    let due = (cluster.date() / 60 + 2) * 60;
+    for (path, due) in [("/gone", due), ("/stream", due + 5 * 60)] {
+        let asked = SaveStationRequest { url: url(path), user: user.clone(), ..Default::default() };
+        let stations = StationsClient::new(cluster.channel(1));
+        let saved = settled(async || stations.clone().save(asked.clone()).await).await;
+        let time = Some(WeeklyTime {
+            days: (1..=7).collect(),
+            minute: (due / 60 % 1440) as u32,
+            zone: "UTC".into(),
+            action: "start".into(),
+            list: saved.expect("an answer").station.expect("a station").id,
+            ..Default::default()
+        });
+        let request = hex::encode(path);
+        let asked = SaveTimeRequest { room: room.to_string(), time, request, user: user.clone() };
+        settled(async || schedule.clone().save_time(asked.clone()).await).await.expect("a time");
+    }
+    let asked = ShowScheduleRequest { room: room.to_string(), user };
+    let show = async || settled(async || schedule.clone().show(asked.clone()).await).await;
+
+    cluster.set_date(due as u64);
+    station.wait_for("another attempt", |served| served.requests > 1).await;
+    let waiting = show().await.expect("the schedule");
+    assert_eq!((waiting.next_time, waiting.next_due_unix), (1, due));
+
+    cluster.set_date(due as u64 + 11 * 60);
+    let fired = wait("the second alarm", async || {
+        show().await.ok().filter(|it| it.times[1].fired_unix > 0)
+    });
+    let misses = fired.await.misses;
+    assert!(misses.len() == 1 && misses[0].reason.contains("HTTP status 404"), "{misses:?}");
+    let mut node = LiveClient::new(cluster.channel(1));
+    let live = node.show(ShowLiveRequest { room: room.to_string() }).await;
+    assert_ne!(live.expect("an answer").into_inner().stream, 0);
 }

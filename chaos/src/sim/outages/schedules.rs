@@ -1,6 +1,6 @@
 //! `jam-chaos sim --schedules`: a weekly time falls due around a failover or an outage, in a night in which the clocks change.
 //!
-//! The time calls the last song. Its owner opens requests again whenever they are closed, so a second firing would show.
+//! The time is a start, which opens requests. Its owner calls the last song whenever they are open, so a second firing would show.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
@@ -150,14 +150,16 @@ impl Run {
                 node.look(|index, state| (index > self.index).then(|| (index, state.clone())));
             let Some((index, state)) = newer.flatten() else { continue };
             let is_closed = state.are_requests_closed(room);
-            if is_closed && !self.is_closed {
+            if !is_closed && self.is_closed {
                 self.firings.push(secs);
             }
             self.index = index;
             self.is_closed = is_closed;
             self.leader = state.epoch().node;
             self.is_saved = state.schedule(room).is_some();
-            self.misses = state.schedule(room).map_or(0, |schedule| schedule.misses.len());
+            // A start that finds nothing to play has fired.
+            let misses = state.schedule(room).into_iter().flat_map(|schedule| &schedule.misses);
+            self.misses = misses.filter(|miss| !miss.partly).count();
         }
         Ok(())
     }
@@ -176,7 +178,7 @@ async fn own_room(world: World, context: WorkloadContext) {
                 save_time(node.clone(), &room).await?;
                 is_saved = true;
             }
-            open_requests(node, &room).await
+            close_requests(node, &room).await
         };
         if let Ok(Err(status)) = timeout(CALL_TIMEOUT, round).await {
             tracing::debug!(%status, "the owner tries the next node");
@@ -190,7 +192,7 @@ async fn save_time(node: Channel, room: &str) -> Result<(), tonic::Status> {
         days: vec![7],
         minute: 150,
         zone: "Europe/Berlin".into(),
-        action: "last-song".into(),
+        action: "start".into(),
         ..Default::default()
     };
     let asked = wire::SaveTimeRequest {
@@ -202,18 +204,18 @@ async fn save_time(node: Channel, room: &str) -> Result<(), tonic::Status> {
     ScheduleClient::new(node).save_time(asked).await.map(drop)
 }
 
-async fn open_requests(node: Channel, room: &str) -> Result<(), tonic::Status> {
+async fn close_requests(node: Channel, room: &str) -> Result<(), tonic::Status> {
     let mut party = PartyClient::new(node);
     let recap = party.recap(wire::RecapRequest { room: room.into(), user: OWNER.into() }).await?;
-    if recap.into_inner().requests_closed {
+    if !recap.into_inner().requests_closed {
         let room = room.into();
-        let open = wire::LastSongRequest {
+        let close = wire::LastSongRequest {
             room,
-            cancel: true,
+            cancel: false,
             request: String::new(),
             user: OWNER.into(),
         };
-        party.last_song(open).await?;
+        party.last_song(close).await?;
     }
     Ok(())
 }

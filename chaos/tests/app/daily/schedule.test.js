@@ -51,6 +51,14 @@ test('times from the page and the terminal are one schedule', async () => {
   server.jam('schedule', 'off', '3');
   await ann.says('#time-3:not(:checked)');
   assert.equal(server.jam('me', 'export').schedules[0].times.length, 2);
+  await ann.tap('#edit-3');
+  await ann.says('#time-list');
+  await ann.page.select('#time-list', 'daily-mix');
+  await ann.tap('#submit');
+  await ann.says('#times', 'Shuffle Daily mix');
+  server.jam('schedule', 'off', '3');
+  server.jam('schedule', 'start', '10:00', 'daily', 'mix', '--days', day, '--zone', 'UTC');
+  await ann.says('#times', 'Play Daily mix');
 });
 
 test('a guest cannot skip an announcement, and the history leaves it out', async () => {

@@ -9,7 +9,7 @@ use jiff::civil::Time;
 pub(crate) enum ScheduleVerb {
     /// Start, end or pause the music at weekly times
     #[command(
-        after_help = "Examples:\n  jam schedule start 7:00 Morning --days weekdays --on Bedroom --speaker-volume 30\n  jam schedule last-song 1:45 --days sat,sun\n  jam schedule pause 23:00\n  jam schedule\n\nA time that is over ten minutes late does not fire. `jam schedule` then says why."
+        after_help = "Examples:\n  jam schedule start 7:00 Morning --days weekdays --on Bedroom --speaker-volume 30\n  jam schedule last-song 1:45 --days sat,sun\n  jam schedule pause 23:00\n  jam schedule\n\nA start that is over ten minutes late does not fire. `jam schedule` then says why."
     )]
     Schedule {
         #[command(subcommand)]
@@ -105,7 +105,7 @@ pub(crate) struct When {
 pub(crate) struct StartArgs {
     #[command(flatten)]
     pub when: When,
-    /// A playlist, album, artist, genre or song, by words or by id, or `likes` [default: the room plays on]
+    /// A playlist, album, artist, genre, song or saved station, by words or by id; `likes`; or `daily mix` [default: the room plays on]
     #[arg(value_name = "WORDS")]
     pub words: Vec<String>,
     /// Play the whole library

@@ -1,9 +1,10 @@
 //! A schedule as text.
 
-use jam_proto::wire::v1::{Announcement, MissedTime, RoomSchedule, WeeklyTime};
+use jam_proto::wire::v1::{Announcement, RoomSchedule, WeeklyTime};
 use serde_json::json;
 
 use crate::print::output::Output;
+use crate::print::schedule::miss;
 use crate::print::{dates, text};
 
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
@@ -75,15 +76,6 @@ pub(super) fn announcement(clip: &Announcement) -> String {
     };
     let lost = if clip.lost { "; its clip is lost, so announce the file again" } else { "" };
     format!("{:>3}  {when}: announce {}{lost}", clip.id, text::clean(&clip.title))
-}
-
-pub(super) fn miss(miss: &MissedTime) -> String {
-    let outcome = if miss.partly { "fired only in part" } else { "did not fire" };
-    let due = dates::minute(miss.due_unix);
-    text::clean(&format!(
-        "time {} ({}) {outcome} at {due}: {}",
-        miss.time, miss.action, miss.reason
-    ))
 }
 
 #[cfg(test)]

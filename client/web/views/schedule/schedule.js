@@ -6,12 +6,12 @@ import { namesOf } from '../../state/next-party.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines, live, section } from '../../ui/dom.js';
-import { counted, dateTime, minutes } from '../../ui/format.js';
+import { capital, counted, minutes } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { roomTabs } from '../room/status.js';
 import { editTime } from './time-form.js';
-import { ACTIONS, nextOf, ownZone, whatOf, whenOf } from './wording.js';
+import { ACTIONS, instantOf, nextOf, ownZone, whatOf, whenOf } from './wording.js';
 
 /** @import {Announcement, HouseSpeaker, Input, MissedTime, RoomSchedule, ScheduleReply, WeeklyTime} from '../../wire.js' */
 /** @typedef {{room: string, show: (reply: ScheduleReply) => void}} Editor */
@@ -57,8 +57,8 @@ function misses({ room, show }, all) {
   if (!through) return null;
   const dismiss = () => attempt(() => rpc('Schedule/Dismiss', { room, through }).then(show));
   const rows = [...all].reverse().map(({ action, due_unix: due, partly, reason }) => {
-    const title = `${dateTime(due)}: ${ACTIONS[action] ?? action}`;
-    return h('li', 'row', lines(title, `${partly ? 'Only in part' : 'Did not happen'}: ${reason}`));
+    const title = `${instantOf(due)}: ${ACTIONS[action] ?? action}`;
+    return h('li', 'row', lines(title, partly ? 'Only in part' : 'Did not happen', capital(reason)));
   });
   return section('Missed', button('Dismiss', dismiss, { id: 'dismiss-misses' }), h('ul', { id: 'misses' }, rows));
 }

@@ -1,6 +1,6 @@
 // The dialog that adds or edits a weekly time.
 
-import { hasAccount, rpc } from '../../state/app.js';
+import { hasAccount, isGuest, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { speakerName } from '../../texts.js';
 import { button, fill, h } from '../../ui/dom.js';
@@ -17,14 +17,18 @@ const SEARCH_AFTER_MS = 250;
 
 /** @param {WeeklyTime | null} known @param {(time: Input<WeeklyTime>) => Promise<unknown>} save */
 export async function editTime(known, save) {
-  const [{ playlists }, house] = await Promise.all([
+  const [{ playlists }, house, stations] = await Promise.all([
     rpc('Playlists/List', { limit: PLAYLISTS_MAX }),
     hasAccount() ? rpc('Speakers/List').then((list) => list.house) : [],
+    isGuest() ? [] : rpc('Stations/List').then((list) => list.stations),
   ]);
   const days = new Set(known?.days ?? [1, 2, 3, 4, 5]);
   const speakers = speakerChoices(house, known?.speakers ?? []);
   const action = select(ACTIONS, known?.action ?? 'start', { id: 'time-action', name: 'action' });
-  const lists = playlists.map(({ row }) => row);
+  const lists = [
+    ...playlists.map(({ row }) => row),
+    ...stations.map(({ id, name }) => ({ id, title: `Station: ${name}` })),
+  ];
   const starting = h('div', 'starting', musicFields(known, lists), speakerFields(known, speakers));
   const showFields = () => {
     starting.hidden = action.value !== 'start';
@@ -81,11 +85,11 @@ function zoneSelect(chosen) {
   return select(labels, chosen, { id: 'time-zone', name: 'zone' });
 }
 
-/** @param {WeeklyTime | null} known @param {{id: string, title: string}[]} playlists */
-function musicFields(known, playlists) {
+/** @param {WeeklyTime | null} known @param {{id: string, title: string}[]} lists */
+function musicFields(known, lists) {
   /** @type {Record<string, string>} */
-  const labels = { '': 'What the room has queued', library: 'The whole library' };
-  for (const { id, title } of playlists) labels[id] = title;
+  const labels = { '': 'What the room has queued', library: 'The whole library', 'daily-mix': 'Your daily mix' };
+  for (const { id, title } of lists) labels[id] = title;
   if (known?.list) labels[known.list] ??= known.list_title;
   const music = select(labels, known ? known.list : 'library', { id: 'time-list', name: 'list' });
   const found = music.appendChild(h('optgroup', { label: 'Found', hidden: true }));

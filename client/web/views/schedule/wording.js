@@ -21,12 +21,18 @@ export const clockOf = (minute) =>
 export const whenOf = ({ minute, days }) =>
   `${clockOf(minute)} ${DAY_SETS[days.join()] ?? days.map((day) => DAYS[day - 1].slice(0, 3)).join(', ')}`;
 
-/** On the same clock as `whenOf`, but in the browser's zone. @param {WeeklyTime} time */
-export function nextOf({ next_unix: next, zone }) {
-  const date = new Date(next * 1000);
-  const day = date.toLocaleDateString(undefined, { month: 'short', day: 'numeric' });
-  return `next ${day}${zone === ownZone() ? '' : `, ${clockOf(date.getHours() * 60 + date.getMinutes())} your time`}`;
+/** @param {number} unix */
+const dayOf = (unix) => new Date(unix * 1000).toLocaleDateString(undefined, { month: 'short', day: 'numeric' });
+
+/** On the same clock as `whenOf`, but in the browser's zone. @param {number} unix */
+export function instantOf(unix) {
+  const date = new Date(unix * 1000);
+  return `${dayOf(unix)}, ${clockOf(date.getHours() * 60 + date.getMinutes())}`;
 }
+
+/** @param {WeeklyTime} time */
+export const nextOf = ({ next_unix: next, zone }) =>
+  `next ${zone === ownZone() ? dayOf(next) : `${instantOf(next)} your time`}`;
 
 /** @param {WeeklyTime} time */
 export function whatOf({ action, list_title: title, shuffle, speakers, volume }) {

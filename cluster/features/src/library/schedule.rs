@@ -1,6 +1,7 @@
 //! The `Schedule` service: a room's weekly times, its announcements, and the text on its wall.
 
 mod calendar;
+pub mod music;
 pub mod run;
 
 use jam_engine::error::api_error::ApiError;
@@ -19,6 +20,7 @@ use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::schedule_server::Schedule;
 use tonic::{Request, Response, Status};
 
+use self::music::ScheduledMusic;
 use super::changes::operation;
 use super::queueing::Queueing;
 
@@ -26,6 +28,7 @@ type Reply<T> = Result<Response<T>, Status>;
 
 pub struct ScheduleService {
     pub queueing: Queueing,
+    pub music: ScheduledMusic,
 }
 
 /// Who changes which schedule.
@@ -137,7 +140,7 @@ impl ScheduleService {
         // A time can be turned off also after its list is gone.
         let has_title = time.off && !time.list_title.is_empty();
         if !time.list.is_empty() && !has_title {
-            time.list_title = self.queueing.scheduled_title(&edit.code, &edit.by, time).await?;
+            self.music.resolve(&edit.code, &edit.by, time).await?;
         }
         Ok(())
     }
@@ -165,11 +168,14 @@ impl ScheduleService {
         let Some(schedule) = state.schedule(code) else { return Ok(wire::RoomSchedule::default()) };
         let now_unix = self.queueing.changes.people.now_unix();
         let reader = User::of(reader).to_string();
+        let next = calendar::earliest(schedule, now_unix);
         Ok(wire::RoomSchedule {
             times: schedule.times.iter().map(|it| shown_time(it, &reader, now_unix)).collect(),
             announcements: schedule.clips.iter().map(|it| shown_clip(state, it)).collect(),
             misses: schedule.misses.clone(),
             wall_text: schedule.wall_text.clone(),
+            next_time: next.and_then(|(stored, _)| stored.time.as_ref()).map_or(0, |time| time.id),
+            next_due_unix: next.map_or(0, |(_, due)| due.due_unix),
         })
     }
 }

@@ -139,7 +139,7 @@ impl Shard {
         self.features.live.0.get(code)?.failed.as_ref()
     }
 
-    fn change_live(
+    pub(super) fn change_live(
         &mut self,
         change: &log::ChangeLive,
         sender: &Sender,

@@ -97,16 +97,78 @@ fn a_date_fires_once_even_if_leaders_disagree_on_its_instant() {
 
 #[test]
 fn the_time_that_a_proposal_has_waited_counts_as_lateness() {
-    let mut jam = with_time(weekly("pause"));
+    let mut jam = with_time(weekly("start"));
+    assert_eq!(jam.send(ANN, Command::Pause { entry: None }), Ok(()));
     let fire = jam.occurrence();
     jam.now = jam.now + Flicks::from_secs(2);
     assert_eq!(jam.schedule(NODE, Kind::Fire(fire), DUE + 599), Ok(()));
-    assert!(jam.room().is_playing());
+    assert!(!jam.room().is_playing());
     assert!(jam.misses()[0].starts_with("it was over ten minutes late"));
     assert_eq!(jam.fire(0), Err(ErrorCode::Stale));
 
     assert_eq!(jam.schedule(ANN, Kind::Dismiss(1), DUE), Ok(()));
     assert!(jam.misses().is_empty());
+}
+
+#[test]
+fn a_late_pause_takes_effect_from_level_18_and_takes_over_an_earlier_one() {
+    for level in [FeatureLevel::HOUSE, FeatureLevel::SCHEDULED] {
+        for is_paused in [false, true] {
+            let mut jam = Jam::at_level(level, &[5]);
+            jam.play_album(0);
+            assert_eq!(jam.schedule(ANN, Kind::SaveTime(weekly("pause")), DUE - 60), Ok(()));
+            if is_paused {
+                assert_eq!(jam.send(ANN, Command::Pause { entry: None }), Ok(()));
+            }
+            assert_eq!(jam.fire(8 * 3600), Ok(()));
+
+            let closes = level == FeatureLevel::SCHEDULED;
+            assert_eq!(jam.room().stopped().is_some_and(|pause| pause.by.is_schedule()), closes);
+            assert_eq!(jam.misses().is_empty(), closes);
+        }
+    }
+}
+
+#[test]
+fn a_late_last_song_ends_the_evening_as_of_when_it_was_due() {
+    let mut jam = with_time(weekly("last-song"));
+    assert_eq!(jam.fire(9 * 3600), Ok(()));
+    assert_eq!(jam.waiting_at().0, None);
+    assert_eq!(jam.shard.recap_unix(&code()), Some(DUE));
+    assert!(jam.shard.are_requests_closed(&code()) && jam.misses().is_empty());
+}
+
+#[test]
+fn a_late_pause_that_is_refused_is_a_miss() {
+    let mut jam = with_time(weekly("pause"));
+    let change = MemberChange::Role(Role::Owner);
+    assert_eq!(jam.send(ANN, Command::Member { person: DJS[1].into(), change }), Ok(()));
+    assert_eq!(jam.fire(3600), Ok(()));
+    assert!(jam.room().is_playing());
+    assert_eq!(jam.misses().len(), 1);
+}
+
+#[test]
+fn a_time_starts_a_saved_station_also_after_the_last_song() {
+    let list = "station-1".to_owned();
+    let alarm = WeeklyTime { list, list_title: "Jazz".into(), ..weekly("start") };
+    let mut older = Jam::at_level(FeatureLevel::HOUSE, &[5]);
+    assert_eq!(older.schedule(ANN, Kind::SaveTime(alarm.clone()), DUE), Err(ErrorCode::Invalid));
+
+    for hours in [1, 8] {
+        let mut jam = with_time(alarm.clone());
+        jam.call_last_song(DUE - hours * 3600);
+        assert_eq!(jam.fire(0), Err(ErrorCode::ItemUnknown));
+        let url = "http://radio.example/jazz".to_owned();
+        let stations = vec![log::SavedStation { name: "Jazz".into(), url, ..Default::default() }];
+        let kind = Some(log::change_stations::Kind::Add(log::NewStations { stations }));
+        assert_eq!(jam.ask(ANN, Library::ChangeStations(log::ChangeStations { kind })), Ok(()));
+
+        assert_eq!(jam.fire(0), Ok(()));
+        assert_eq!(jam.shard.stations_to_fetch()[0].url, "http://radio.example/jazz");
+        assert_eq!(jam.live_hold(), None);
+        assert!(jam.misses().is_empty());
+    }
 }
 
 #[test]

@@ -80,6 +80,7 @@ impl View {
         });
         let station = self.state.library().radio().room(code).and_then(|it| it.station.as_ref());
         let schedule = self.state.schedule(code);
+        let own_schedule = schedule.filter(|_| self.may_schedule());
         OrderPage {
             revision: self.room.revision().0,
             current: order.current.as_ref().map(|row| self.row(row, self.heard.as_ref())),
@@ -95,9 +96,8 @@ impl View {
             removed: removed::requests_of(&self.state, code, &self.user),
             requests_closed: self.state.are_requests_closed(code),
             wall_text: schedule.map(|it| it.wall_text.clone()).unwrap_or_default(),
-            missed_times: schedule
-                .filter(|_| self.may_schedule())
-                .map_or(0, |it| it.misses.len() as u32),
+            missed_times: own_schedule.map_or(0, |it| it.misses.len() as u32),
+            last_miss: own_schedule.and_then(|it| it.misses.last().cloned()),
         }
     }
 

@@ -4,11 +4,11 @@ use jam_engine::error::api_error::ApiError;
 use jam_proto::author::Author;
 use jam_proto::convert::cut_tag;
 use jam_proto::ids::RoomCode;
-use jam_proto::library::Selection;
+use jam_proto::library::{ItemId, Selection};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
-use jam_proto::wire::log::v1::{Caller, ChangeOrder};
+use jam_proto::wire::log::v1::{Caller, ChangeOrder, StoredMix};
 use jam_proto::wire::v1::{QueueRequest, WeeklyTime};
 
 use super::{Queueing, Start, parse_id};
@@ -21,20 +21,23 @@ impl Queueing {
         by: &Author,
         time: &WeeklyTime,
     ) -> Result<String, ApiError> {
-        let title = cut_tag(self.plan_scheduled(code, by, time, String::new()).await?.reply.title);
+        let start = self.plan_scheduled(code, by, time, None, String::new()).await?;
+        let title = cut_tag(start.reply.title);
         Ok(if title.trim().is_empty() { time.list.clone() } else { title })
     }
 
     /// Copies the first song, and commits the operation that `op` makes of the list's start. `seed` decides a shuffle.
+    /// A `mix` takes the place of the time's list.
     pub(in crate::library) async fn start_scheduled(
         &self,
         code: &RoomCode,
         by: &Author,
         time: &WeeklyTime,
+        mix: Option<StoredMix>,
         seed: String,
         op: impl Fn(Option<ChangeOrder>) -> Op + Send + Sync,
     ) -> Result<(), ApiError> {
-        let start = self.plan_scheduled(code, by, time, seed).await?;
+        let start = self.plan_scheduled(code, by, time, mix, seed).await?;
         let wait = self.waits.resume(&self.sources, &Caller::default(), false);
         let wrapped = move |kind: &Kind| match kind {
             Kind::ChangeOrder(list) => op(Some(list.clone())),
@@ -48,6 +51,7 @@ impl Queueing {
         code: &RoomCode,
         by: &Author,
         time: &WeeklyTime,
+        mix: Option<StoredMix>,
         seed: String,
     ) -> Result<Start, ApiError> {
         let state = self.changes.group.read(Shard::clone);
@@ -60,17 +64,24 @@ impl Queueing {
             user: by.name().to_owned(),
             ..QueueRequest::default()
         };
-        match parse_id(&time.list)? {
-            Selection::Track(_) => {
-                let message = "a schedule plays from the library; add this song to it first";
-                return Err(ApiError::Invalid(message.to_owned()));
+        if let Some(mix) = mix {
+            let visible = mix.items.into_iter().map(ItemId);
+            let visible = visible.filter(|id| state.item_for(&viewer, *id).is_ok());
+            request.ids = visible.map(|id| id.to_string()).collect();
+            request.title = cut_tag(mix.title);
+        } else {
+            match parse_id(&time.list)? {
+                Selection::Track(_) => {
+                    let message = "a schedule plays from the library; add this song to it first";
+                    return Err(ApiError::Invalid(message.to_owned()));
+                }
+                // As a list of one, a song replaces what the room has played before.
+                Selection::Song(id) => {
+                    request.title = cut_tag(state.item_for(&viewer, id)?.details().title);
+                    request.ids.push(time.list.clone());
+                }
+                _ => request.id.clone_from(&time.list),
             }
-            // As a list of one, a song replaces what the room has played before.
-            Selection::Song(id) => {
-                request.title = cut_tag(state.item_for(&viewer, id)?.details().title);
-                request.ids.push(time.list.clone());
-            }
-            _ => request.id.clone_from(&time.list),
         }
         let members = self.members.clone();
         let now_unix = self.changes.people.now_unix();

@@ -85,6 +85,26 @@ impl Recommender {
         Ok(list(&changes.group.read(Shard::clone), &viewer, &user, &kinds, asked.export))
     }
 
+    /// The first of a person's daily mixes. One that they have not asked for today is made, but not stored.
+    pub(in crate::library) async fn daily_mix(
+        &self,
+        person: &Author,
+    ) -> Result<Option<StoredMix>, ApiError> {
+        let changes = &self.queueing.changes;
+        let state = changes.group.read(Shard::clone);
+        let now_unix = changes.people.now_unix();
+        let kind = "daily";
+        let stored = state.library().radio().mixes(&User::of(person), kind);
+        if let Some(set) = stored.filter(|set| is_current(kind, set.until_unix, now_unix)) {
+            return Ok(set.mixes.first().cloned());
+        }
+        let viewer = state.viewer(person.id(), false, None);
+        let until_unix = period_end(kind, now_unix);
+        let order = Order { person: person.clone(), viewer, kind, until_unix };
+        let set = self.with_model(move |model, state| order.make(model, state)).await?;
+        Ok(set.mixes.into_iter().next())
+    }
+
     /// A routine scan that finds nothing does not count.
     async fn is_library_growing(&self, state: &Shard, now_unix: i64) -> bool {
         let newest = state.library().items().next_back().map(|item| item.added_unix);

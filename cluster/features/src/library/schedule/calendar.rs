@@ -1,7 +1,7 @@
 //! When weekly times are due. The zone database is part of the program, so it is the same on every machine.
 
 use jam_engine::error::api_error::ApiError;
-use jam_proto::wire::log::v1::StoredTime;
+use jam_proto::wire::log::v1::{StoredSchedule, StoredTime};
 use jam_proto::wire::v1::WeeklyTime;
 use jiff::civil::{Date, Time};
 use jiff::tz::{TimeZone, TimeZoneDatabase};
@@ -32,6 +32,16 @@ pub(super) fn pending(stored: &StoredTime, now_unix: i64) -> Vec<Occurrence> {
     let mut all = all.unwrap_or_default();
     all.retain(|it| stored.is_pending(it.date, it.due_unix));
     all
+}
+
+/// The first of all [`pending`] occurrences of a room.
+pub(super) fn earliest(
+    schedule: &StoredSchedule,
+    now_unix: i64,
+) -> Option<(&StoredTime, Occurrence)> {
+    let times = schedule.times.iter();
+    let firsts = times.filter_map(|stored| Some((stored, *pending(stored, now_unix).first()?)));
+    firsts.min_by_key(|(_, due)| due.due_unix)
 }
 
 fn around(time: &WeeklyTime, now_unix: i64) -> Option<Vec<Occurrence>> {

@@ -1,17 +1,18 @@
 //! Checks and stores weekly times.
 
-use crate::author::User;
+use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::check_text;
+use crate::level::FeatureLevel;
 use crate::library::Selection;
 use crate::limits::TAG_BYTES_MAX;
 use crate::shard::Shard;
 use crate::shard::features::export::Value;
 use crate::shard::features::orders::Act;
-use crate::wire::log::v1::StoredTime;
+use crate::wire::log::v1::{SavedStation, StoredTime};
 use crate::wire::v1::WeeklyTime;
 
 /// Enough for opening hours that differ on each day, several times over.
@@ -39,6 +40,37 @@ impl Action {
     }
 }
 
+impl WeeklyTime {
+    /// As a `list`, the first daily mix of the day on which the time fires.
+    #[doc(hidden)]
+    pub const DAILY_MIX: &'static str = "daily-mix";
+
+    /// Whether its `list` is a station or the daily mix, which only [`FeatureLevel::SCHEDULED`] knows.
+    #[doc(hidden)]
+    pub fn has_station_or_mix(&self) -> bool {
+        self.station().is_some() || self.list == Self::DAILY_MIX
+    }
+
+    fn station(&self) -> Option<u64> {
+        self.list.strip_prefix("station-")?.parse().ok()
+    }
+}
+
+impl Shard {
+    /// The station that a time starts, if it starts one. It is one that `by` has saved.
+    #[doc(hidden)]
+    pub fn scheduled_station(
+        &self,
+        time: &WeeklyTime,
+        by: &Author,
+    ) -> Result<Option<&SavedStation>, Rejection> {
+        let Some(id) = time.station() else { return Ok(None) };
+        let saved = self.stations_of(&User::of(by)).iter().find(|station| station.id == id);
+        let message = "the station is not among your saved ones; `jam station` lists them";
+        saved.map(Some).ok_or_else(|| Rejection::other(ErrorCode::ItemUnknown, message))
+    }
+}
+
 impl StoredTime {
     pub(super) fn id(&self) -> u64 {
         self.time.as_ref().map_or(0, |time| time.id)
@@ -60,7 +92,7 @@ pub(super) fn save(
     now_unix: i64,
     act: Act<'_>,
 ) -> Result<u64, Rejection> {
-    check(asked)?;
+    check(asked, shard.level)?;
     let mut time = WeeklyTime { next_unix: 0, fired_unix: 0, ..asked.clone() };
     time.days.sort_unstable();
     time.days.dedup();
@@ -92,7 +124,7 @@ pub(super) fn save(
 }
 
 /// The node has checked that the zone exists.
-fn check(time: &WeeklyTime) -> Result<(), Rejection> {
+fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
     if time.days.is_empty() || time.days.iter().any(|day| !(1..=7).contains(day)) {
         return Err(invalid("choose at least one day; 1 is Monday, and 7 is Sunday"));
     }
@@ -105,7 +137,9 @@ fn check(time: &WeeklyTime) -> Result<(), Rejection> {
         return Err(invalid("only `start` takes music or speakers"));
     }
     if has_music {
-        if Selection::parse(&time.list).is_none() {
+        let is_known = Selection::parse(&time.list).is_some()
+            || level >= FeatureLevel::SCHEDULED && time.has_station_or_mix();
+        if !is_known {
             return Err(invalid("choose the music that this time starts"));
         }
         check_text("the title of a list", TAG_BYTES_MAX, &time.list_title)
