@@ -10,7 +10,7 @@ use std::sync::Arc;
 use jam_proto::event::{Event, EventKind};
 
 use super::OrderWindow;
-use crate::print::text;
+use crate::print::{schedule, text};
 
 /// The longest that a slow node delays a notice.
 const WAIT_NS_MAX: i64 = 3_000_000_000;
@@ -79,7 +79,12 @@ impl OrderNotices {
         }
         if let Some(order) = order {
             if order.head.missed_times > self.known.as_ref().map_or(0, |it| it.head.missed_times) {
-                notices.push((None, text::MISSED_TIME.to_owned()));
+                let words = match &order.head.last_miss {
+                    Some(miss) => format!("the schedule's {}", schedule::miss(miss)),
+                    // An older node sends only the count.
+                    None => text::MISSED_TIME.to_owned(),
+                };
+                notices.push((None, words));
             }
             match self.known.replace(order.clone()) {
                 Some(before) => notices.extend(change(&before, order).map(|words| (None, words))),
@@ -117,7 +122,7 @@ fn change(before: &OrderWindow, now: &OrderWindow) -> Option<String> {
 mod tests {
     use jam_proto::ids::Revision;
     use jam_proto::time::SharedTime;
-    use jam_proto::wire::v1::OrderPage;
+    use jam_proto::wire::v1::{MissedTime, OrderPage};
 
     use super::*;
 
@@ -151,6 +156,11 @@ mod tests {
             notices.take(Some(&Arc::new(OrderWindow::new(page))), 0).len()
         });
         assert_eq!(told, [1, 0, 1, 0]);
+
+        let miss = MissedTime { time: 3, action: "start".into(), ..MissedTime::default() };
+        let page = OrderPage { missed_times: 1, last_miss: Some(miss), ..OrderPage::default() };
+        let (_, words) = notices.take(Some(&Arc::new(OrderWindow::new(page))), 0).remove(0);
+        assert!(words.starts_with("the schedule's time 3 (start) did not fire at "), "{words}");
     }
 
     #[test]
