@@ -26,6 +26,7 @@ mod quorum;
 mod recover;
 mod rejoin;
 mod restore;
+mod schedule;
 mod second_folder;
 mod sources;
 mod speakers;

@@ -9,9 +9,9 @@ use jam_proto::wire::v1::sources_client::SourcesClient;
 use tokio::time::{Instant, sleep};
 
 use super::banner::{event, notice, remark};
-use super::defaults;
 use super::folder::Folder;
 use super::party::Party;
+use super::{defaults, schedule};
 use crate::cli::Options;
 use crate::commands::View;
 use crate::commands::edit::Editor;
@@ -142,6 +142,10 @@ pub(super) async fn report_returns(party: &Party<'_>, mut away: Vec<String>) {
 /// Resumes the queue, or fills an empty one from the library. False: there is nothing to play yet.
 async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool, Failure> {
     let mut target = party.target().await?;
+    if let Some(text) = Box::pin(schedule::awaited_start(party, &mut target)).await? {
+        notice(&party.user, "scheduled", &text).await;
+        return Ok(true);
+    }
     let is_open = Box::pin(begin_evening(&party.user, &mut target)).await?;
     let view = View::of(&mut target).await?;
     // A list has no queue entry while its next song is being copied, or its source is offline.
@@ -155,6 +159,10 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
             let text =
                 "The last song has been played. `jam last-song --cancel` continues the party.";
             notice(&party.user, "ended", text).await;
+            return Ok(true);
+        }
+        if !view.room.is_sounding() && view.room.stopped().is_some_and(|it| it.by.is_schedule()) {
+            remark(&party.user, "paused by the schedule; `jam play --all` starts the music").await;
             return Ok(true);
         }
         if !has_songs {
@@ -184,7 +192,7 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
         target.cluster.extend(party.user.deadline);
     } else if view.room.is_sounding() {
         return Ok(true);
-    } else if view.room.stopped().is_some_and(is_on_purpose) && !party.folder.state().resumes {
+    } else if view.room.stopped().is_some_and(|it| stays_paused(it, party.folder.state().resumes)) {
         remark(&party.user, "paused; `jam play` starts the music").await;
         return Ok(true);
     }
@@ -196,8 +204,9 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
 }
 
 /// The cluster pauses a room by itself only when nobody listens. A pause without a name is one that outlasted live sound.
-fn is_on_purpose(pause: &LastAction) -> bool {
-    pause.what != Action::PausedNobodyListening
+/// `resumes`: this machine paused the room when it quit. A closing time may have passed since.
+fn stays_paused(pause: &LastAction, resumes: bool) -> bool {
+    pause.by.is_schedule() || pause.what != Action::PausedNobodyListening && !resumes
 }
 
 /// What `jam host DIR` needs to open this party, and not another one on this machine.
@@ -249,10 +258,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_pause_but_an_idle_one_outlasts_a_restart() {
+    fn a_pause_outlasts_a_restart_unless_it_was_idle_or_for_the_restart() {
         let pause = |name: &str, what| LastAction { by: name.into(), what, at: Default::default() };
-        assert!(is_on_purpose(&pause("the schedule", Action::Paused)));
-        assert!(is_on_purpose(&pause("", Action::Paused)), "live sound has ended by itself");
-        assert!(!is_on_purpose(&pause("", Action::PausedNobodyListening)));
+        assert!(stays_paused(&pause("", Action::Paused), false), "live sound has ended by itself");
+        assert!(!stays_paused(&pause("", Action::PausedNobodyListening), false));
+        assert!(!stays_paused(&pause("ann", Action::Paused), true), "the host has quit");
+        assert!(stays_paused(&pause("the schedule", Action::Paused), true));
     }
 }

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::folder::Folder;
 use super::party::{Link, Party};
-use super::{banner, music, next_party, node, quorum, speakers, watch};
+use super::{banner, music, next_party, node, quorum, schedule, speakers, watch};
 use crate::cli::{HostArgs, JoinArgs, Options, RoomArg};
 use crate::commands::{for_join, podcasts};
 use crate::error::Failure;
@@ -177,6 +177,7 @@ impl<'a> Player<'a> {
             Party::open(self.local, admin, self.args, self.folder, !self.has_opened).await?;
         if !self.has_opened && !self.folder.state().is_joined {
             music::clear_dropped(&party).await?;
+            Box::pin(schedule::await_closing(&party)).await?;
         }
         let link = party.link().await?;
         Ok((party, link))
