@@ -25,7 +25,7 @@ use self::house::HouseBridge;
 use super::{View, people};
 use crate::audio::{OutputSpec, PlayerConfig, Sink, Trims, VirtualSpec};
 use crate::cli::target::Target;
-use crate::cli::{BridgeArgs, BridgeFlags, Options, RoomArg};
+use crate::cli::{BridgeArgs, BridgeFlags, Options, RoomArg, cache_size};
 use crate::error::Failure;
 use crate::join::expelled;
 use crate::join::signals::EndSignals;
@@ -60,7 +60,7 @@ pub(super) async fn run(typed: &Options, args: BridgeArgs) -> Result<(), Failure
             () = end.recv() => {}
         }
     };
-    let cache = CacheLimit { mb: args.cache_mb, is_beside_node: false };
+    let cache = CacheLimit { mb: cache_size::chosen(args.cache_mb), is_beside_node: false };
     serve(&options, target, &args.flags, !args.no_normalize, cache, stop).await
 }
 

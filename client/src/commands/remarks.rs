@@ -81,6 +81,7 @@ impl<'a> Remarks<'a> {
         let remarks = [
             row.filter(|it| it.upvotes > 0).map(|it| text::count(it.upvotes as usize, "upvote")),
             self.turn(entry, row).map(text::turn),
+            row.filter(|it| it.resumes).map(|_| "waits to resume".to_owned()),
             (!votes.voters.is_empty()).then(tally),
             self.room.note(entry).map(|note| format!("“{}”", text::clean(note))),
         ];
@@ -121,9 +122,8 @@ impl<'a> Remarks<'a> {
 fn turns(order: &OrderPage, is_fair: bool) -> BTreeMap<&str, Turn> {
     let is_fair = is_fair || order.rows.iter().any(|row| row.round.is_some());
     let (mut turns, mut waiting) = (BTreeMap::new(), BTreeMap::<&str, usize>::new());
-    for row in
-        order.rows.iter().filter(|row| is_fair && row.section == "request" && !row.announcement)
-    {
+    let is_request = |row: &OrderRow| row.section == "request" && !row.announcement && !row.resumes;
+    for row in order.rows.iter().filter(|row| is_fair && is_request(row)) {
         let turn = row.round.map_or(Turn::Pinned, |round| {
             let (round, own) = (round as usize, waiting.entry(&row.by).or_default());
             // Two guests may have one name, so the round decides.

@@ -130,6 +130,7 @@ function ofEntries(entries, offset, total, firstMs) {
       round: null,
       sorted: false,
       announcement: isAnnouncement(entry),
+      resumes: false,
     };
   });
   const requests = Math.max(0, total);

@@ -1,4 +1,4 @@
-//! Weekly times fire once and never late, and announcements repeat.
+//! Weekly times fire once, a start never late, and announcements repeat.
 
 use std::time::Duration;
 
@@ -157,7 +157,7 @@ async fn a_time_that_comes_twice_fires_the_first_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_time_fires_nine_minutes_late_and_is_reported_after_eleven() {
+async fn a_pause_fires_however_late_and_a_start_is_reported_after_eleven_minutes() {
     let cluster = Cluster::start(1, NO_IDLE_PAUSE).await;
     let (mut session, room) = closing_soon(&cluster, BEFORE_FOLD).await;
     cluster.set_date(BEFORE_FOLD + 9 * 60);
@@ -168,10 +168,45 @@ async fn a_time_fires_nine_minutes_late_and_is_reported_after_eleven() {
     let next_week = BEFORE_FOLD + 7 * 86_400 + 3600;
     cluster.set_date(next_week + 11 * 60);
     sleep(secs(5)).await;
-    assert!(cluster.is_playing(&room).await);
-    let misses = show(&at(&cluster, 1), &room).await.expect("the schedule").misses;
+    assert!(!cluster.is_playing(&room).await);
+
+    let mut time = show(&at(&cluster, 1), &room).await.expect("the schedule").times.remove(0);
+    time.action = "start".into();
+    time.minute += 30;
+    assert_eq!(save(&at(&cluster, 1), &room, time).await, Ok(1));
+    let due = next_week + 30 * 60;
+    cluster.set_date(due + 11 * 60);
+    let missed = wait("the miss", async || {
+        show(&at(&cluster, 1), &room).await.ok().filter(|it| !it.misses.is_empty())
+    });
+    let misses = missed.await.misses;
+    assert!(!cluster.is_playing(&room).await);
     let reported = Vec::from_iter(misses.iter().map(|miss| (miss.due_unix as u64, miss.partly)));
-    assert_eq!(reported, [(next_week, false)]);
+    assert_eq!(reported, [(due, false)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_alarm_starts_a_daily_mix_that_nobody_has_asked_for() {
+    let site = Site::start(1, &[]).await;
+    let owner = site.at(1, &site.operator);
+    let track = upload(&owner, "Sunrise", 20).await.to_string();
+    let keep = wire::KeepRequest { track, ..Default::default() };
+    let keeping = settled(async || LibraryClient::new(owner.clone()).keep(keep.clone()).await);
+    keeping.await.expect("a song of the library");
+    let due = (site.cluster.date() / 60 + 2) * 60;
+    let alarm = wire::WeeklyTime {
+        days: (1..=7).collect(),
+        minute: (due / 60 % 1440) as u32,
+        zone: "UTC".into(),
+        action: "start".into(),
+        list: wire::WeeklyTime::DAILY_MIX.into(),
+        ..Default::default()
+    };
+    assert_eq!(save(&owner, &site.room, alarm).await, Ok(1));
+    site.cluster.set_date(due as u64);
+
+    let list = wait("the mix", async || order(&owner, &site.room).await.list).await;
+    assert!(list.title.starts_with("Daily mix 1"), "{list:?}");
 }
 
 #[tokio::test(start_paused = true)]

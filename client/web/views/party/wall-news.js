@@ -69,7 +69,7 @@ function followRequests(signal, news) {
     if (order.requests > order.rows.length) order = await showOrder(0, Math.min(order.requests, REQUESTS_MAX));
     if (!order.isWhole) return;
     news.seeRequests(
-      order.rows.filter((row) => row.section === 'request' && !row.announcement),
+      order.rows.filter((row) => row.section === 'request' && !row.announcement && !row.resumes),
       isFirst,
     );
     isFirst = false;

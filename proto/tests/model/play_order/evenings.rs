@@ -90,6 +90,8 @@ fn a_song_that_waits_behind_a_station_counts_as_played_and_not_as_added() {
         // The song has not sounded again when this request comes.
         jam.does(DAN, Control::Request(vec![43], false));
         assert_eq!(jam.waiting_at(), (Some(43), Flicks::ZERO));
+        let deferred = jam.shard.deferred_song(&code()).map(|it| it.row.clone());
+        assert_eq!(deferred, Some(jam.rows()[0].id.to_string()));
         jam.last_song(true);
 
         assert!(jam.added.contains(&42) && !jam.added.contains(&1), "{:?}", jam.added);

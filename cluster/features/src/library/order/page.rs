@@ -137,6 +137,10 @@ impl View {
         // A plain queue does not keep the order in which its songs were requested.
         let can_move_back = self.state.level() >= FeatureLevel::CONTROLS
             && self.state.stored_order(self.room.code()).is_some();
+        let deferred = self.state.deferred_song(self.room.code());
+        let resumes = deferred.zip(entry).is_some_and(|(song, entry)| {
+            song.row == row.id.to_string() && song.track == entry.track.to_wire()
+        });
         OrderRow {
             row: row.id.to_string(),
             section: section.to_owned(),
@@ -153,6 +157,7 @@ impl View {
             round: None,
             sorted: can_move_back && section == "request" && row.placement == Placement::InTurn,
             announcement: row.by.is_announcement(),
+            resumes,
         }
     }
 

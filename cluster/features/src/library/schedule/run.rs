@@ -12,13 +12,14 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_schedule::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{
-    ChangeOrder, ChangeSchedule, FireTime, StoredSchedule, StoredTime, TimeMark, library_change,
+    ChangeOrder, ChangeSchedule, FireTime, StoredTime, TimeMark, library_change,
 };
 use jam_proto::wire::v1::WeeklyTime;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::calendar::{self, Occurrence};
+use super::music::ScheduledMusic;
 use crate::library::changes::{Changes, operation};
 use crate::library::queueing::{Queueing, is_temporary};
 
@@ -35,7 +36,7 @@ const BORROWED_RETURN_SECS: i64 = 36;
 
 /// Each room fires in a task of its own, one time after the other, so that a slow source holds up no other room.
 pub struct RunSchedules {
-    queueing: Queueing,
+    music: ScheduledMusic,
     tasks: JoinSet<()>,
     running: BTreeMap<RoomCode, AbortHandle>,
     /// The term and the minute of the last look at the times. They become due only at full minutes.
@@ -45,9 +46,9 @@ pub struct RunSchedules {
 }
 
 impl RunSchedules {
-    pub fn new(queueing: Queueing) -> Self {
+    pub fn new(music: ScheduledMusic) -> Self {
         Self {
-            queueing,
+            music,
             tasks: JoinSet::new(),
             running: BTreeMap::new(),
             checked: None,
@@ -79,13 +80,13 @@ impl Job for RunSchedules {
         if state.schedules().next().is_none() {
             return;
         }
-        let changes = self.queueing.changes.clone();
+        let changes = self.music.queueing.changes.clone();
         let clips = state.due_clips(leader.clock.now());
         let now_unix = changes.people.now_unix();
         let checked = Some((term, now_unix.div_euclid(60)));
         if self.checked != checked {
-            let queueing = self.queueing.clone();
-            let Ok(due) = changes.compute(move || Firing::all(&queueing, &state, now_unix)).await
+            let music = self.music.clone();
+            let Ok(due) = changes.compute(move || Firing::all(&music, &state, now_unix)).await
             else {
                 return;
             };
@@ -93,7 +94,9 @@ impl Job for RunSchedules {
             for firing in due {
                 let tasks = &mut self.tasks;
                 let running = self.running.entry(firing.room.clone());
-                running.or_insert_with(|| tasks.spawn(firing.run(leader.clone(), leading_since)));
+                running.or_insert_with(|| {
+                    tasks.spawn(firing.run_backlog(leader.clone(), leading_since))
+                });
             }
         }
         for (room, id) in clips {
@@ -106,8 +109,10 @@ impl Job for RunSchedules {
 }
 
 /// One occurrence that is due.
+#[derive(Clone)]
 struct Firing {
     queueing: Queueing,
+    music: ScheduledMusic,
     room: RoomCode,
     stored: StoredTime,
     time: WeeklyTime,
@@ -116,21 +121,39 @@ struct Firing {
 
 impl Firing {
     /// The earliest of each room.
-    fn all(queueing: &Queueing, state: &Shard, now_unix: i64) -> Vec<Self> {
-        let earliest = |(room, schedule): (&RoomCode, &StoredSchedule)| {
-            let pending = schedule.times.iter().filter_map(|stored| {
-                calendar::pending(stored, now_unix).first().map(|due| (stored, *due))
-            });
-            let (stored, due) = pending.min_by_key(|(_, due)| due.due_unix)?;
-            (due.due_unix <= now_unix).then(|| Self {
-                queueing: queueing.clone(),
-                room: room.clone(),
-                stored: stored.clone(),
-                time: stored.time.clone().unwrap_or_default(),
-                due,
-            })
-        };
-        state.schedules().filter_map(earliest).collect()
+    fn all(music: &ScheduledMusic, state: &Shard, now_unix: i64) -> Vec<Self> {
+        let rooms = state.schedules();
+        rooms.filter_map(|(room, _)| Self::earliest(music, state, room, now_unix)).collect()
+    }
+
+    fn earliest(
+        music: &ScheduledMusic,
+        state: &Shard,
+        room: &RoomCode,
+        now_unix: i64,
+    ) -> Option<Self> {
+        let (stored, due) = calendar::earliest(state.schedule(room)?, now_unix)?;
+        (due.due_unix <= now_unix).then(|| Self {
+            queueing: music.queueing.clone(),
+            music: music.clone(),
+            room: room.clone(),
+            stored: stored.clone(),
+            time: stored.time.clone().unwrap_or_default(),
+            due,
+        })
+    }
+
+    /// Goes on with the room's later times at once, because after an outage the room plays until its closing time is reached.
+    async fn run_backlog(mut self, leader: Leader, leading_since: Instant) {
+        loop {
+            self.clone().run(leader.clone(), leading_since).await;
+            let state = leader.group.read(Shard::clone);
+            let now_unix = self.queueing.changes.people.now_unix();
+            match Self::earliest(&self.music, &state, &self.room, now_unix) {
+                Some(next) if next.due.due_unix > self.due.due_unix => self = next,
+                _ => return,
+            }
+        }
     }
 
     async fn run(self, leader: Leader, leading_since: Instant) {
@@ -145,8 +168,9 @@ impl Firing {
             if error.code() == ErrorCode::Stale {
                 return;
             }
-            // A music folder that is offline may come back.
-            if !is_temporary(&error) && error.code() != ErrorCode::NotCopied {
+            // A music folder that is offline may come back, and so may a station.
+            let may_return = matches!(error.code(), ErrorCode::NotCopied | ErrorCode::FetchFailed);
+            if !is_temporary(&error) && !may_return {
                 failure = error.to_string();
                 break;
             }
@@ -181,13 +205,19 @@ impl Firing {
         // Each attempt shuffles alike, and so finds the copy that an earlier one began.
         let seed = format!("{} {} {}", self.room, self.time.id, self.due.date);
         let op = |list| self.op(list, String::new());
-        self.queueing.start_scheduled(&self.room, &by, &self.time, seed, op).await
+        self.music.start(&self.room, &by, &self.time, seed, op).await
     }
 
     async fn give_up(&self, failure: String) {
         let outcome = self.queueing.changes.commit(self.op(None, failure)).await;
         let room = ShortHash::of_room(self.room.as_str());
+        // A late pause or last song takes effect, and is no miss.
+        let is_missed = self.queueing.changes.group.read(|state| {
+            let miss = state.schedule(&self.room).and_then(|schedule| schedule.misses.last());
+            miss.is_some_and(|it| it.time == self.time.id && it.due_unix == self.due.due_unix)
+        });
         match outcome {
+            Ok(_) if !is_missed => {}
             Ok(_) => tracing::warn!(%room, time = self.time.id, "a scheduled time did not fire"),
             Err(error) => tracing::debug!(%room, %error, "could not record a missed time"),
         }

@@ -13,6 +13,7 @@ use crate::rules::Role;
 use crate::shard::features::orders::Act;
 use crate::shard::{Applied, Shard, Times};
 use crate::time::{Flicks, SharedTime};
+use crate::wire::log::v1::DeferredSong;
 
 /// Songs end without an event, so the leader announces the end of an interruption this far ahead.
 const ANNOUNCED_AHEAD: Flicks = Flicks::from_secs(2);
@@ -73,6 +74,12 @@ impl Shard {
             Some((code.clone(), times.find(|at| self.order_at(code, *at).is_some_and(is_over))?))
         };
         self.features.live.0.keys().filter_map(ending).collect()
+    }
+
+    /// The song that has made way for the requests that interrupted a station.
+    #[doc(hidden)]
+    pub fn deferred_song(&self, code: &RoomCode) -> Option<&DeferredSong> {
+        self.features.live.0.get(code)?.deferred.as_ref()
     }
 
     /// Settles a room as it will be at `at`, so that the station follows the last request without a gap.
