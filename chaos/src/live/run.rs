@@ -121,8 +121,11 @@ async fn play(
         while let Some((_, what)) = due.next_if(|(at_ms, _)| *at_ms <= now_ms) {
             match what {
                 Due::Begin(number) => {
-                    let fault = &schedule.faults[number];
-                    director.begin(number, fault).await?;
+                    let mut fault = schedule.faults[number].clone();
+                    if fault.at_ms == schedule.liveness_ms {
+                        fault = director.final_fault(&fault);
+                    }
+                    director.begin(number, &fault).await?;
                     let leader = director.standing.borrow().leader;
                     let leader = leader.map_or("nobody".to_owned(), |place| format!("n{place}"));
                     tell(at(now_ms) + &format!("{}; {leader} led", fault.what));

@@ -2,6 +2,7 @@
 
 use super::Director;
 use crate::live::fault::{FaultKind, Who};
+use crate::live::schedule::Fault;
 
 impl Director {
     /// Whether a disk may be damaged or lost. The one whose disk was lost may lose the next one while it still comes back:
@@ -13,6 +14,16 @@ impl Director {
             let is_there = standing.there.contains(at) || (again && *at == place);
             is_there && managed.down.is_empty() && !managed.is_dark
         })
+    }
+
+    /// The fault during which the cluster must make progress. A node that has not recovered from the damage to its disk is
+    /// the one that stays down, or a majority would be missing.
+    pub(in crate::live) fn final_fault(&self, planned: &Fault) -> Fault {
+        let standing = self.standing.borrow();
+        let is_back = |place| standing.there.contains(&place) && standing.voters.contains(&place);
+        let missing = self.spoilt.filter(|place| !is_back(*place));
+        let kill = missing.map(|place| FaultKind::Kill { who: Who::Node(place) });
+        Fault { what: kill.unwrap_or_else(|| planned.what.clone()), ..planned.clone() }
     }
 
     pub(super) fn others(&self, place: u64) -> Vec<u64> {

@@ -106,6 +106,11 @@ impl Volume {
             std::thread::sleep(RETRY);
         }
         self.mount()?;
+        // A mount namespace that was made meanwhile keeps the failed file system alive, and that is mounted again.
+        let probe = File::create(self.mount.join("probe"));
+        if probe.is_err_and(|error| error.raw_os_error() == Some(libc::EIO)) {
+            bail!("{} still fails; run no tests or containers beside this", self.mount.display());
+        }
         let data = self.path();
         fs::read_dir(&data).map(drop).with_context(|| format!("{} is gone", data.display()))
     }
