@@ -374,8 +374,9 @@ impl Listener {
             need_ns: self.need_ns(status),
             changes: status.response.changes,
             wanted_kbps: self.songs.wanted_kbps(status.quality),
-            // The clock adds it when it sends the report.
+            // The clock adds these two when it sends the report.
             played_on_ns: None,
+            played_since_ns: None,
             level: FeatureLevel::CURRENT.0,
             is_page: false,
         }

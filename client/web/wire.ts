@@ -21,7 +21,7 @@ export type Outgoing =
   | { type: "open"; session: string }
   | { type: "command"; session: string; number: number; command: Command }
   | { type: "probe"; seq: number; immediate?: boolean }
-  | { type: "report"; device: string; state: string; bound_ns?: number | null; need_ns?: number | null; changes?: number; buffer_ms?: number; underruns?: number; silences?: number; silent_ns?: number; played_on_ns?: number; kbps?: number | null; level?: number; receipt?: string };
+  | { type: "report"; device: string; state: string; bound_ns?: number | null; need_ns?: number | null; changes?: number; buffer_ms?: number; underruns?: number; silences?: number; silent_ns?: number; played_on_ns?: number; played_since_ns?: number; kbps?: number | null; level?: number; receipt?: string };
 
 export type Methods = {
   'AppPasswords/Manage': { request: Input<AppPasswordsRequest>; reply: AppPasswordsReply };

@@ -157,7 +157,7 @@ use_dist() {
 simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --keep "$target/sim" "${@:2}"; }
 stage_sim() {
     simulate 5..8
-    "$bin/jam-chaos" sim --outages --seeds 0..9
+    "$bin/jam-chaos" sim --outages --seeds 0..9,1013
     "$bin/jam-chaos" sim --live --seeds 0..3
     "$bin/jam-chaos" sim --schedules --seeds 0..11
 }

@@ -96,7 +96,7 @@ export class Probes {
     if (this.#burst.length < this.#wanted) return this.#probe();
     if (reply.bound_ns !== null) this.#clock.observe(this.#burst, reply.epoch, reply.bound_ns);
     this.#player.turn();
-    if (!reply.is_in_outage) this.#player.playedOnNs = 0;
+    if (!reply.is_in_outage) this.#player.playedOn = { ns: 0, sinceNs: reply.sent_ns };
     if (this.#device || this.#player.state !== 'remote') {
       this.#socket.send({ type: 'report', device: this.#device ?? 'screen', ...this.#player.report() });
     }

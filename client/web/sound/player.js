@@ -38,8 +38,8 @@ const LEVEL = 17;
 const localNs = () => performance.now() * 1e6;
 
 export class Player {
-  /** For how long it has played without a leader. After an outage, its room resumes that much later than it stopped. */
-  playedOnNs = 0;
+  /** For how long it has played without a leader, and since which shared time. After an outage, its room resumes there. */
+  playedOn = { ns: 0, sinceNs: 0 };
   /** Null while this device is a remote only. @type {{output: Output, scheduler: Scheduler} | null} */
   #sound = null;
   /** What sounds, live or not. @type {Span[]} */
@@ -211,7 +211,8 @@ export class Player {
     return {
       ...this.#counts,
       silent_ns: Math.round(this.#counts.silent_ns),
-      played_on_ns: Math.round(this.playedOnNs),
+      played_on_ns: Math.round(this.playedOn.ns),
+      played_since_ns: Math.round(this.playedOn.sinceNs),
       state: this.gate.isOpen ? this.state : 'remote',
       bound_ns: boundNs === null ? null : Math.ceil(boundNs),
       need_ns: need,
@@ -350,7 +351,7 @@ export class Player {
     const isSilence = (/** @type {string} */ state) => state === 'starved' || state === 'blocked';
     const isDue = isSilence(state) && nowNs !== null && sounding(spanAt(this.#spans, nowNs));
     // A hidden page turns about once a second. After a longer time it was frozen, and played nothing.
-    if (this.state === 'playing' && this.gate.isOpen) this.playedOnNs += Math.min(localNs() - this.#lookedNs, 3e9);
+    if (this.state === 'playing' && this.gate.isOpen) this.playedOn.ns += Math.min(localNs() - this.#lookedNs, 3e9);
     if (isDue && !isSilence(this.state)) this.#counts.silences += 1;
     else if (isDue || this.#wasSilent) this.#counts.silent_ns += localNs() - this.#lookedNs;
     [this.state, this.#lookedNs, this.#wasSilent] = [state, localNs(), !!isDue];

@@ -44,6 +44,7 @@ struct Report {
     silences: u64,
     silent_ns: i64,
     played_on_ns: Option<i64>,
+    played_since_ns: Option<i64>,
     kbps: Option<u32>,
     level: u32,
     #[serde(with = "hex")]
@@ -118,6 +119,7 @@ impl Report {
             changes: self.changes,
             wanted_kbps: PAGE_KBPS,
             played_on_ns: self.played_on_ns,
+            played_since_ns: self.played_since_ns,
             level: self.level,
             is_page: true,
         }

@@ -78,8 +78,7 @@ impl Link {
             let is_due = reported.is_none_or(|at: Instant| at.elapsed() >= REPORT_PAUSE);
             let reports = is_due && policy.leader == Some(self.id);
             let report = reports.then(|| self.report.borrow().clone()).flatten();
-            let played_on_ns = Some(self.played_on.ns());
-            let report = report.map(|report| ListenerReport { played_on_ns, ..report });
+            let report = report.map(|report| self.played_on.add_to(report));
             if report.is_some() {
                 reported = Some(began);
             }

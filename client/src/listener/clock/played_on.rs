@@ -2,6 +2,9 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use jam_proto::time::SharedTime;
+use jam_proto::wire::v1::ListenerReport;
+
 /// A longer time between two ticks means that the process stood still, and played nothing.
 const TICK_NS_MAX: i64 = 1_000_000_000;
 
@@ -11,6 +14,7 @@ pub(super) struct PlayedOn(Mutex<Count>);
 #[derive(Default)]
 struct Count {
     played_ns: i64,
+    since: Option<SharedTime>,
     /// The raw clock at the last tick.
     ticked_ns: i64,
 }
@@ -26,12 +30,19 @@ impl PlayedOn {
     }
 
     /// Resets the count. Call this when the cluster has a leader, which knows the room's position.
-    pub fn reset(&self) {
-        self.lock().played_ns = 0;
+    pub fn reset(&self, now: SharedTime) {
+        let mut count = self.lock();
+        count.played_ns = 0;
+        count.since = Some(now);
     }
 
-    pub fn ns(&self) -> i64 {
-        self.lock().played_ns
+    pub fn add_to(&self, report: ListenerReport) -> ListenerReport {
+        let count = self.lock();
+        ListenerReport {
+            played_on_ns: Some(count.played_ns),
+            played_since_ns: count.since.map(SharedTime::as_nanos),
+            ..report
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Count> {

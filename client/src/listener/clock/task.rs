@@ -15,6 +15,7 @@ use jam_proto::place;
 use jam_proto::sync::clock_follower::{
     Burst, ClockFollower, LeaderChange, LinkId, ProbePolicy, Published,
 };
+use jam_proto::time::SharedTime;
 use jam_world::Clock;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval};
@@ -187,7 +188,7 @@ impl ClockTask {
             last.leads = false;
         }
         if last.leads && !last.is_in_outage {
-            self.played_on.reset();
+            self.played_on.reset(SharedTime(last.sent));
         }
         // A follower's list may be stale, so it only adds addresses, and only while the leader is silent.
         if last.leads {

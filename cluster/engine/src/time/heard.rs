@@ -5,6 +5,7 @@ use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1::Listener;
 
 use crate::time::clock::FAILOVER_MAX;
+use crate::time::outage::MARKED_WITHIN;
 
 /// A listener fetches this many songs ahead, including the current one.
 const SONGS_AHEAD: usize = 4;
@@ -19,6 +20,8 @@ pub(crate) struct ReturnReport {
     silent: Flicks,
     /// How long it played during the outage. `None` if its release does not count that.
     played_on: Option<Flicks>,
+    /// When it last heard the leader, and began to count `played_on`.
+    played_since: Option<SharedTime>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,6 +48,7 @@ impl ReturnReport {
             state,
             silent: span(listener.silent_ns),
             played_on: listener.played_on_ns.map(span),
+            played_since: listener.played_since_ns.map(|ns| SharedTime::default() + span(ns)),
         })
     }
 }
@@ -74,7 +78,7 @@ impl Interval {
         let queue_empty_since = span.filter(|span| span.entry.is_none()).map(|span| span.from);
         let due = queue_empty_since.unwrap_or(now).since(self.from);
         let played = match listener.played_on {
-            Some(played_on) => played_on.min(due),
+            Some(played_on) => (self.unrecorded(listener) + played_on.min(due)).min(due),
             None if self.is_plausible(room, listener, queue_empty_since.is_some()) => {
                 due - listener.silent
             }
@@ -87,6 +91,12 @@ impl Interval {
         } else {
             Heard::Until(self.from + played)
         }
+    }
+
+    /// For how long the listener still heard the old leader after `from`. A power cut loses the last seconds of a saved clock.
+    fn unrecorded(&self, listener: &ReturnReport) -> Flicks {
+        let since = listener.played_since.unwrap_or(self.from);
+        since.clamp(self.from, self.from + MARKED_WITHIN).since(self.from)
     }
 
     /// Whether a listener that reports only its silence can have played for all the rest of the time.
@@ -117,5 +127,21 @@ mod tests {
         };
         assert!(returned("kitchen").is_some());
         assert!(returned("no sound").is_none());
+    }
+
+    #[test]
+    fn a_listener_corrects_the_start_of_an_outage_within_one_mark() {
+        let from = SharedTime::from_millis(100_000);
+        let interval = Interval { from, passed: Flicks::from_secs(600), is_estimated: true };
+        let unrecorded = |played_since_ns| {
+            let state = "starved".to_owned();
+            let listener = Listener { state, played_since_ns, ..Listener::default() };
+            interval.unrecorded(&ReturnReport::of(&listener).unwrap())
+        };
+        assert_eq!(unrecorded(Some(109_000_000_000)), Flicks::from_secs(9));
+        assert_eq!(unrecorded(Some(i64::MAX)), MARKED_WITHIN);
+        for earlier in [None, Some(i64::MIN), Some(50_000_000_000)] {
+            assert_eq!(unrecorded(earlier), Flicks::ZERO);
+        }
     }
 }

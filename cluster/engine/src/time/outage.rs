@@ -23,7 +23,7 @@ use crate::group::shard::Group;
 /// three seconds, and its node forwards the report within one more.
 const RETURN_WITHIN: Duration = Duration::from_secs(5);
 /// While a room plays, a leader commits the time at least this often.
-const MARKED_WITHIN: Flicks = Flicks::from_secs(12);
+pub(super) const MARKED_WITHIN: Flicks = Flicks::from_secs(12);
 /// This many rooms fit into one log entry.
 const HEARD_PER_ENTRY: usize = 1_000;
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(2);

@@ -119,6 +119,7 @@ impl Presence {
             silent_ns: report.silent_ns,
             wanted_kbps: report.wanted_kbps,
             played_on_ns: report.played_on_ns,
+            played_since_ns: report.played_since_ns,
             level: report.level,
             is_page: report.is_page,
         };
