@@ -40,21 +40,37 @@ need_standard_library() {
     fi
 }
 
+# zig_build TRIPLE PROFILE LIBRARIES LINKER_SCRIPT
+zig_build() {
+    # Debian's ALSA refers to a newer glibc, but the programs load that of the user's system.
+    # Asked to remove debug information, Zig also removes the symbols, which order_code.py needs.
+    RUSTFLAGS="${RUSTFLAGS:-} -C link-arg=-Wl,--allow-shlib-undefined -C link-arg=-Wl,-T,$4" \
+        PATH=${venv:?}/bin:$PATH OPUS_LIB_STATIC=true OPUS_LIB_DIR=$3 \
+        PKG_CONFIG_SYSROOT_DIR=$sysroot/link PKG_CONFIG_LIBDIR=$3/pkgconfig CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
+        cargo zigbuild --target "$1.$glibc_baseline" --profile "$2" --config scripts/cross.d/profile.toml \
+        --config "profile.$2.package.jam-cluster.strip='none'" \
+        --target-dir "$target_dir" "${both_packages[@]:?}" --bin jam --bin jamd >&2
+}
+
 # linux_build CPU PROFILE: sets `built` to the programs' folder.
 linux_build() {
-    local triple=$1-unknown-linux-gnu libraries
-    install gcc pkg-config
+    local triple=$1-unknown-linux-gnu libraries order
+    install gcc pkg-config python3 qemu-user
     python_packages cargo-zigbuild==0.24.1 ziglang==0.15.2
     need_standard_library "$triple"
     need_sysroot "$1"
     libraries=$sysroot/link/usr/lib/$1-linux-gnu
-    # Debian's ALSA refers to a newer glibc, but the programs load that of the user's system.
-    RUSTFLAGS="${RUSTFLAGS:-} -C link-arg=-Wl,--allow-shlib-undefined" \
-        PATH=${venv:?}/bin:$PATH OPUS_LIB_STATIC=true OPUS_LIB_DIR=$libraries \
-        PKG_CONFIG_SYSROOT_DIR=$sysroot/link PKG_CONFIG_LIBDIR=$libraries/pkgconfig CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
-        cargo zigbuild --target "$triple.$glibc_baseline" --profile "$2" --config scripts/cross.d/profile.toml \
-        --target-dir "$target_dir" "${both_packages[@]:?}" --bin jam --bin jamd >&2
     built=$target_dir/$triple/$(profile_folder "$2")
+    order=$built/order.ld
+    mkdir -p "$built"
+    : >"$order"
+    zig_build "$triple" "$2" "$libraries" "$order"
+    if [ "$2" != dev ]; then
+        python3 -B scripts/release.d/order_code.py "$built" "qemu-$1" -L "$sysroot/run" >"$order"
+        # Cargo links a program again if it is missing.
+        rm "$built"/deps/jamd-*
+        zig_build "$triple" "$2" "$libraries" "$order"
+    fi
     is_portable "$built" || die "a release may need only glibc $glibc_baseline and ALSA"
 }
 
