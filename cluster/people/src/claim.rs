@@ -53,6 +53,11 @@ pub fn state(disk: &dyn Disk, data: &Path, secret: InviteSecret) -> io::Result<S
     Ok(State::Refused)
 }
 
+/// Whether any claim waits to be committed. Blocks.
+pub fn is_waiting(disk: &dyn Disk, data: &Path) -> io::Result<bool> {
+    Ok(read(disk, &data.join(PROPOSED))?.is_some())
+}
+
 /// The data folder, if its node has ever committed a claim. Blocks.
 pub(super) fn folder_with_claim(disk: &dyn Disk, data: &Path) -> io::Result<Option<PathBuf>> {
     Ok(read(disk, &data.join(COMMITTED))?.map(|_| data.to_owned()))

@@ -55,6 +55,7 @@ mod renditions;
 mod rest;
 mod rooms;
 mod settings;
+mod setup_codes;
 mod sources;
 mod status;
 #[cfg(feature = "s3")]

@@ -11,7 +11,9 @@ use jam_cluster::config::refuse_legacy_mode;
 use jam_cluster::disk::identity::{Folder, place_of};
 use jam_cluster::people::claim::{self, State};
 use jam_cluster::raft::compact::compact;
-use jam_world::{World, system};
+use jam_people::claim::is_waiting;
+use jam_proto::people::secrets::InviteSecret;
+use jam_world::{Disk, World, system};
 
 /// A node that runs looks for a claim each second.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(6);
@@ -75,27 +77,40 @@ fn expect_own(world: &World, data: &Path) -> anyhow::Result<u64> {
 
 fn make_claim(world: &World, data: &Path) -> anyhow::Result<()> {
     expect_own(world, data)?;
-    let (disk, began) = (world.disk.as_ref(), Instant::now());
+    let disk = world.disk.as_ref();
     refuse_legacy_mode(disk, data)?;
+    let mut secret = propose_claim(disk, data)?;
+    // A node that has just founded its cluster writes a code of its own, which may have replaced this one.
+    if secret.is_none() && is_waiting(disk, data).context("can't read the setup code")? {
+        secret = propose_claim(disk, data)?;
+    }
+    let Some(secret) = secret else {
+        bail!(
+            "this cluster has an operator; for another one, run `jam people invite --operator --token-file {}`",
+            data.join("admin-token").display()
+        );
+    };
+    println!("{}", claim::advice(secret));
+    Ok(())
+}
+
+/// Writes a setup code, and waits for the node. Returns `None` if the code was removed or replaced.
+fn propose_claim(disk: &dyn Disk, data: &Path) -> anyhow::Result<Option<InviteSecret>> {
+    let began = Instant::now();
     let secret = claim::propose(disk, data).context("can't write the setup code")?;
     loop {
         match claim::state(disk, data, secret).context("can't read the setup code")? {
-            State::Committed => break,
-            State::Refused => bail!(
-                "this cluster has an operator; for another one, run `jam people invite --operator --token-file {}`",
-                data.join("admin-token").display()
-            ),
+            State::Committed => return Ok(Some(secret)),
+            State::Refused => return Ok(None),
             State::Proposed if began.elapsed() < CLAIM_TIMEOUT => std::thread::sleep(POLL_INTERVAL),
             State::Proposed => {
                 eprintln!(
                     "jamd: the setup code is not valid yet; it will be once this node runs, has a quorum, and all nodes are upgraded"
                 );
-                break;
+                return Ok(Some(secret));
             }
         }
     }
-    println!("{}", claim::advice(secret));
-    Ok(())
 }
 
 fn rewrite(world: &World, data: &Path) -> anyhow::Result<()> {
