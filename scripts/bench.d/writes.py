@@ -3,6 +3,7 @@
 import argparse
 import json
 import os
+import statistics
 import subprocess
 import tempfile
 import time
@@ -80,9 +81,13 @@ def main() -> None:
     parser.add_argument("--dir", type=Path, required=True)
     parser.add_argument("--songs", type=int, default=2)
     parser.add_argument("--song-secs", type=int, default=210)
+    parser.add_argument("--runs", type=int, default=1)
     args = parser.parse_args()
-    with tempfile.TemporaryDirectory(dir=args.dir) as folder:
-        ratio = measure(args.bin / "jam", Path(folder), args.songs, args.song_secs)
+    ratios = []
+    for _ in range(args.runs):
+        with tempfile.TemporaryDirectory(dir=args.dir) as folder:
+            ratios.append(measure(args.bin / "jam", Path(folder), args.songs, args.song_secs))
+    ratio = statistics.median(ratios)
     (args.dir / "writes.json").write_text(json.dumps(ratio))
     print(f"{ratio:.2f} bytes written for each byte of {args.songs} new songs of {args.song_secs} s")
 
