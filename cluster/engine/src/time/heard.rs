@@ -5,8 +5,9 @@ use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1::Listener;
 
 use crate::time::clock::FAILOVER_MAX;
-use crate::time::outage::MARKED_WITHIN;
 
+/// While a room plays, a leader commits the time at least this often.
+pub(super) const MARKED_WITHIN: Flicks = Flicks::from_secs(12);
 /// A listener fetches this many songs ahead, including the current one.
 const SONGS_AHEAD: usize = 4;
 /// The device that `--output none` reports, in every release.
@@ -136,7 +137,7 @@ mod tests {
         let unrecorded = |played_since_ns| {
             let state = "starved".to_owned();
             let listener = Listener { state, played_since_ns, ..Listener::default() };
-            interval.unrecorded(&ReturnReport::of(&listener).unwrap())
+            interval.unrecorded(&ReturnReport::of(&listener).expect("it has played"))
         };
         assert_eq!(unrecorded(Some(109_000_000_000)), Flicks::from_secs(9));
         assert_eq!(unrecorded(Some(i64::MAX)), MARKED_WITHIN);

@@ -15,15 +15,13 @@ use jam_proto::wire::log::v1::{ClockEpoch, EndOutage, HeardRoom};
 use tokio::time::Instant;
 
 use super::clock::{FAILOVER_MAX, NodeClock};
-use super::heard::{Heard, Interval};
+use super::heard::{Heard, Interval, MARKED_WITHIN};
 use super::presence::Presence;
 use crate::group::shard::Group;
 
 /// How long rooms wait for their listeners. A terminal client tries to connect every second. A relayed listener takes up to
 /// three seconds, and its node forwards the report within one more.
 const RETURN_WITHIN: Duration = Duration::from_secs(5);
-/// While a room plays, a leader commits the time at least this often.
-pub(super) const MARKED_WITHIN: Flicks = Flicks::from_secs(12);
 /// This many rooms fit into one log entry.
 const HEARD_PER_ENTRY: usize = 1_000;
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(2);
