@@ -33,7 +33,8 @@ pub struct ClockSaver {
 struct Written {
     clock: Saved,
     last_stamp: SharedTime,
-    was_playing: bool,
+    /// The time of the save, until it is known that no room played then.
+    may_play_at: Option<SharedTime>,
 }
 
 impl Written {
@@ -43,6 +44,14 @@ impl Written {
         self.last_stamp != last_stamp
             || source(&self.clock) != source(now)
             || now.drift_bound_ppb < self.clock.drift_bound_ppb / 2
+    }
+
+    /// This may visit every room, so ask only if the log has not changed since the save.
+    fn was_playing(&mut self, group: &Group) -> bool {
+        let plays =
+            |time: &SharedTime| group.read(|shard| shard.rooms_playing_at(*time).next().is_some());
+        self.may_play_at = self.may_play_at.filter(plays);
+        self.may_play_at.is_some()
     }
 }
 
@@ -79,13 +88,12 @@ impl ClockSaver {
             let clock = self.now().clock;
             let last_stamp = group.read(|shard| shard.last_stamp());
             // No room starts playing without a log entry. The save after the last song records that it has ended.
-            let is_due = written.as_ref().is_none_or(|last| {
+            let is_due = written.as_mut().is_none_or(|last| {
                 last.is_outdated(&clock, last_stamp)
-                    || last.was_playing && !self.clock.is_in_outage()
+                    || !self.clock.is_in_outage() && last.was_playing(&group)
             });
             if is_due {
-                let now = self.clock.now();
-                let was_playing = group.read(|shard| shard.rooms_playing_at(now).next().is_some());
+                let may_play_at = Some(self.clock.now());
                 // After a power cut, only a synced wall-clock time from this epoch shows how long the outage lasted.
                 let led_epoch =
                     self.clock.last_led().filter(|it| it.wall_ms.is_some()).map(|it| it.epoch);
@@ -100,7 +108,7 @@ impl ClockSaver {
                 if is_synced && !has_failed {
                     synced_epoch = led_epoch;
                 }
-                written = saved.ok().map(|()| Written { clock, last_stamp, was_playing });
+                written = saved.ok().map(|()| Written { clock, last_stamp, may_play_at });
                 saves = saves.wrapping_add(1);
             }
             poll::pause(SAVE_EVERY).await;
