@@ -1,7 +1,7 @@
-"""order_code.py BIN QEMU...: prints a linker script that puts the functions that a node usually runs next to each other.
+"""order_code.py BIN QEMU...: prints a linker script that puts the functions that a node runs next to each other.
 
-Linux maps a program in blocks of 64 KiB or more. Without the script, nearly every block has a function that runs, so most of
-the program stays in memory. QEMU logs the function of each piece of code that it translates, while three nodes play a song.
+Linux maps a program in blocks of 64 KiB or more. Without the script, most blocks have a function that runs, so most of
+the program stays in memory. While three nodes play a song, QEMU logs the function of all code that it translates.
 """
 
 import socket
