@@ -224,11 +224,14 @@ test('a song that was listed while its folder was offline can be added once that
   writeSong(`${server.music}/late/1.wav`, { title: 'Late Arrival', artist: 'Sailors' });
   server.jam('library', 'scan', '--wait');
   const { state } = await find('Late Arrival');
-  const room = await party();
+  const room = await party('Velvet Gardens');
   await sam.go(`/j/${room}`);
   renameSync(server.music, away);
   scan();
   await isIn('offline');
+  await sam.go('/search');
+  await sam.says('#found', 'How about these?');
+  assert.doesNotMatch(await sam.run(() => document.querySelector('#found ul').textContent), /offline/);
   await sam.go('/search?q=late+arrival');
   await sam.says('#found li', 'Its folder is offline');
   await sam.tap('#found .plus', 'Late Arrival');

@@ -19,6 +19,9 @@ import { whenOnline } from './returning.js';
 /** @type {Record<string, string>} */
 const UNAVAILABLE = { offline: 'Its folder is offline', missing: 'Missing', restricted: 'You have no access' };
 
+/** @param {Row} song */
+export const isPlayable = (song) => !UNAVAILABLE[song.state ?? ''];
+
 /** What the element of a row or a card shows. @type {WeakMap<Element, import('../../types.js').ListedRow>} */
 export const rowOf = new WeakMap();
 

@@ -12,10 +12,13 @@ import { VirtualList } from '../../ui/list.js';
 import { attempt } from '../../ui/overlays.js';
 import { empty, failed, later, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
-import { genreTiles, itemRow, shelf } from './rows.js';
+import { genreTiles, isPlayable, itemRow, shelf } from './rows.js';
 
 /** @import {Page, Row} from '../../types.js' */
 
+const SUGGESTIONS = 6;
+/** The most rows that a node lists at once. */
+const CANDIDATES = 500;
 const TYPES = {
   '': 'All',
   song: 'Songs',
@@ -209,15 +212,24 @@ async function roomSongs(words, except) {
   return list.firstChild && section('From your rooms and uploads', null, list, more);
 }
 
+/** Replaces songs that can't play now, if the library has others. @param {Row[]} songs */
+async function preferPlayable(songs) {
+  if (songs.every(isPlayable)) return songs;
+  const { rows } = await catalog('List', { type: 'song', order: 'random', seed, limit: CANDIDATES });
+  const playable = rows.filter(isPlayable).slice(0, SUGGESTIONS);
+  return playable.length > 0 ? playable : songs;
+}
+
 async function suggestions() {
   const requests = [
-    { type: 'song', order: 'random', seed, limit: 6 },
+    { type: 'song', order: 'random', seed, limit: SUGGESTIONS },
     { type: 'album', order: 'added', limit: 8 },
     { type: 'genre', order: 'random', seed, limit: 12 },
   ];
-  const [songs, albums, genres] = await Promise.all(
+  const [drawn, albums, genres] = await Promise.all(
     requests.map(async (request) => (await catalog('List', request).catch(noneIfClosed)).rows),
   );
+  const songs = await preferPlayable(drawn);
   if (songs.length === 0) {
     const why = isGuest() ? 'The host has not shared a library with this room.' : 'The library is empty.';
     return {
