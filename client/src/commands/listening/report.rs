@@ -3,6 +3,7 @@
 mod royalties;
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use jam_files::shares::Shares;
 use jam_proto::error_code::ErrorCode;
@@ -56,7 +57,7 @@ pub(super) async fn plays(options: &Options, args: ReportArgs) -> Result<(), Fai
         user: options.user()?,
         counting,
     };
-    let wire::PlayReport { lines, shares, months, counted } =
+    let wire::PlayReport { mut lines, shares, months, counted } =
         cluster.ask("the report", async |node, _| node.plays().report(asked.clone()).await).await?;
     if args.royalties.is_given() && counted.is_none() {
         let message =
@@ -70,6 +71,9 @@ pub(super) async fn plays(options: &Options, args: ReportArgs) -> Result<(), Fai
     }
     if let Some(counted) = counted {
         return show_counted(output, &args, counted.songs, &table.unwrap_or_default(), &months);
+    }
+    if !output.is_json() || args.csv {
+        number_namesakes(&mut lines);
     }
     let line_cells = |line| line_cells(line, args.period.time_zone.as_ref());
     let table_cells = |line: &PlayLine| table_cells(line, &period.zone);
@@ -92,6 +96,21 @@ pub(super) async fn plays(options: &Options, args: ReportArgs) -> Result<(), Fai
     }
     remark_months(output, &months);
     Ok(())
+}
+
+/// Tells apart rooms with one name, such as personal rooms. A room's code would let the report's readers in.
+fn number_namesakes(lines: &mut [PlayLine]) {
+    let mut rooms_by_name = BTreeMap::<String, Vec<String>>::new();
+    for line in lines {
+        let rooms = rooms_by_name.entry(line.room_name.clone()).or_default();
+        let earlier = rooms.iter().take_while(|room| **room != line.room).count();
+        if earlier == rooms.len() {
+            rooms.push(line.room.clone());
+        }
+        if earlier > 0 {
+            line.room_name = format!("{} ({})", line.room_name, earlier + 1);
+        }
+    }
 }
 
 /// With a pool: the holders, and then the songs that lost plays. Without one: all songs.
@@ -244,6 +263,18 @@ fn as_text(cell: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rooms_with_one_name_are_numbered() {
+        let rooms = [("A", "My music"), ("B", "Bar"), ("C", "My music"), ("A", "My music")];
+        let mut lines = rooms.map(|(room, name)| PlayLine {
+            room: room.into(),
+            room_name: name.into(),
+            ..Default::default()
+        });
+        number_namesakes(&mut lines);
+        assert_eq!(lines.map(|it| it.room_name), ["My music", "Bar", "My music (2)", "My music"]);
+    }
 
     #[test]
     fn titles_stay_text_in_a_spreadsheet() {
