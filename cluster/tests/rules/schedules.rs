@@ -14,6 +14,7 @@ use jam_proto::wire::v1::catalog_client::CatalogClient;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::order_client::OrderClient;
 use jam_proto::wire::v1::party_client::PartyClient;
+use jam_proto::wire::v1::playlists_client::PlaylistsClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::schedule_client::ScheduleClient;
 use jam_proto::wire::v1::songs_client::SongsClient;
@@ -207,6 +208,44 @@ async fn an_alarm_starts_a_daily_mix_that_nobody_has_asked_for() {
 
     let list = wait("the mix", async || order(&owner, &site.room).await.list).await;
     assert!(list.title.starts_with("Daily mix 1"), "{list:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_schedule_names_an_alarm_whose_playlist_was_deleted() {
+    let site = Site::start(1, &[]).await;
+    let owner = site.at(1, &site.operator);
+    let track = upload(&owner, "Sunrise", 20).await.to_string();
+    let keep = wire::KeepRequest { track, ..Default::default() };
+    let keeping = settled(async || LibraryClient::new(owner.clone()).keep(keep.clone()).await);
+    let song = keeping.await.expect("a song of the library");
+    let create = wire::CreatePlaylistRequest {
+        name: "Calm".into(),
+        ids: vec![song.id.clone()],
+        request: "create".into(),
+        ..Default::default()
+    };
+    let playlists = PlaylistsClient::new(owner.clone());
+    let created = settled(async || playlists.clone().create(create.clone()).await).await;
+    let playlist = created.expect("an edit").playlist.and_then(|it| it.row).expect("a playlist").id;
+    for (list, off) in [(&song.id, false), (&playlist, false), (&playlist, true)] {
+        let alarm = wire::WeeklyTime {
+            days: vec![1],
+            zone: "UTC".into(),
+            action: "start".into(),
+            list: list.clone(),
+            off,
+            ..Default::default()
+        };
+        save(&owner, &site.room, alarm).await.expect("an alarm");
+    }
+    let without_music =
+        async || show(&owner, &site.room).await.expect("the schedule").without_music;
+    assert!(without_music().await.is_empty());
+
+    let delete =
+        wire::DeletePlaylistRequest { playlist, request: "delete".into(), ..Default::default() };
+    settled(async || playlists.clone().delete(delete.clone()).await).await.expect("it is deleted");
+    assert_eq!(without_music().await, [2]);
 }
 
 #[tokio::test(start_paused = true)]

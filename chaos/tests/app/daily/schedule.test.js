@@ -9,6 +9,8 @@ import { shoot } from '../shots.js';
 import { Tab } from '../tab.js';
 
 const OFFER = 'Happy <b>hour</b> until 8';
+// Two days ahead, so that a time cannot fire during these tests.
+const LATER_DAY = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'][(new Date().getUTCDay() + 2) % 7];
 const server = new Server();
 let browser, ann, sam, wall, room;
 
@@ -40,9 +42,7 @@ test('times from the page and the terminal are one schedule', async () => {
   await ann.tap('#submit');
   await ann.says('#times', '07:00 Mon, Tue, Wed, Thu');
   await ann.says('#times', 'Shuffle All songs');
-  // Two days ahead, so that it cannot fire during this test.
-  const day = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'][(new Date().getUTCDay() + 2) % 7];
-  server.jam('schedule', 'last-song', '23:45', '--days', day, '--zone', 'UTC');
+  server.jam('schedule', 'last-song', '23:45', '--days', LATER_DAY, '--zone', 'UTC');
   await ann.says('#times', 'Call the last song');
   await ann.tap('#times button', 'Remove 07:00');
   await ann.lacks('#time-1');
@@ -57,8 +57,18 @@ test('times from the page and the terminal are one schedule', async () => {
   await ann.tap('#submit');
   await ann.says('#times', 'Shuffle Daily mix');
   server.jam('schedule', 'off', '3');
-  server.jam('schedule', 'start', '10:00', 'daily', 'mix', '--days', day, '--zone', 'UTC');
+  server.jam('schedule', 'start', '10:00', 'daily', 'mix', '--days', LATER_DAY, '--zone', 'UTC');
   await ann.says('#times', 'Play Daily mix');
+});
+
+test('a time says that its playlist was deleted', async () => {
+  const { id: playlist } = server.jam('playlist', 'save', 'Calm');
+  const { id } = server.jam('schedule', 'start', '11:00', 'Calm', '--days', LATER_DAY, '--zone', 'UTC');
+  server.jam('playlist', 'delete', playlist);
+  assert.deepEqual(server.jam('schedule').without_music, [id]);
+  await ann.tap('#view .chips a', 'Settings');
+  await ann.tap('#open-schedule');
+  await ann.says(`#edit-${id}`, 'Its music is gone');
 });
 
 test('a guest cannot skip an announcement, and the history leaves it out', async () => {

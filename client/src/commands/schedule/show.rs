@@ -28,6 +28,9 @@ pub(super) fn all(schedule: &RoomSchedule, output: Output) {
         lines.push("nothing is scheduled; `jam schedule --help` has examples".to_owned());
     }
     output.show(|| json!(schedule), || lines.join("\n"));
+    for id in &schedule.without_music {
+        output.warn(&format!("the music of time {id} is gone; remove the time, and set a new one"));
+    }
     if !misses.is_empty() {
         output.remark("`jam schedule dismiss` forgets the times that did not fire");
     }

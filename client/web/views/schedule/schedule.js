@@ -38,7 +38,7 @@ export async function scheduleView({ signal }) {
   const editor = { room, show: (reply) => take(reply.schedule) };
   const parts = () => [
     misses(editor, schedule.misses),
-    times(editor, schedule.times, speakers?.house),
+    times(editor, schedule, speakers?.house),
     announcements(editor, schedule.announcements),
     wallText(editor, schedule.wall_text),
   ];
@@ -63,8 +63,8 @@ function misses({ room, show }, all) {
   return section('Missed', button('Dismiss', dismiss, { id: 'dismiss-misses' }), h('ul', { id: 'misses' }, rows));
 }
 
-/** @param {Editor} editor @param {WeeklyTime[]} all @param {HouseSpeaker[] | undefined} house */
-function times({ room, show }, all, house) {
+/** @param {Editor} editor @param {RoomSchedule} schedule @param {HouseSpeaker[] | undefined} house */
+function times({ room, show }, { times: all, without_music: withoutMusic }, house) {
   const save = (/** @type {Input<WeeklyTime>} */ time) => rpc('Schedule/SaveTime', { room, time }).then(show);
   const row = (/** @type {WeeklyTime} */ time) => {
     const { id, off, zone, next_unix: next } = time;
@@ -78,8 +78,11 @@ function times({ room, show }, all, house) {
       if (!(await attempt(() => save({ ...time, off: !off })))) box.checked = !off;
     };
     const lost = time.speakers.filter((speaker) => house?.every((it) => it.id !== speaker.id));
-    const warning = lost.length > 0 && `You may no longer use ${namesOf(lost)}`;
-    const about = lines(name, whatOf(time), warning, zone !== ownZone() && zone, next > 0 && nextOf(time));
+    const warnings = [
+      withoutMusic.includes(id) && 'Its music is gone; choose other music',
+      lost.length > 0 && `You may no longer use ${namesOf(lost)}`,
+    ];
+    const about = lines(name, whatOf(time), ...warnings, zone !== ownZone() && zone, next > 0 && nextOf(time));
     const edit = () => attempt(() => editTime(time, save));
     return h(
       'li',

@@ -46,7 +46,7 @@ impl Schedule for ScheduleService {
         let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
         let state = self.queueing.changes.read().await;
         expect_level(&state)?;
-        Ok(Response::new(self.view(&state, &code, &author(&who, &asked.user)?)?))
+        Ok(Response::new(self.view(&state, &code, &author(&who, &asked.user)?).await?))
     }
 
     async fn save_time(
@@ -154,11 +154,12 @@ impl ScheduleService {
         };
         let op = operation(Some(edit.caller), library_change::Kind::ChangeSchedule(change));
         let id = changes.commit(op).await?.value;
-        let schedule = self.view(&changes.group.read(Shard::clone), &edit.code, &edit.by).ok();
+        let state = changes.group.read(Shard::clone);
+        let schedule = self.view(&state, &edit.code, &edit.by).await.ok();
         Ok(Response::new(wire::ScheduleReply { id, schedule }))
     }
 
-    fn view(
+    async fn view(
         &self,
         state: &Shard,
         code: &RoomCode,
@@ -169,6 +170,14 @@ impl ScheduleService {
         let now_unix = self.queueing.changes.people.now_unix();
         let reader = User::of(reader).to_string();
         let next = calendar::earliest(schedule, now_unix);
+        let mut without_music = Vec::new();
+        for stored in &schedule.times {
+            let Some(time) = stored.time.as_ref().filter(|time| !time.off) else { continue };
+            let Ok(by) = state.scheduler_of(code, stored) else { continue };
+            if self.music.is_gone(code, &by, time).await {
+                without_music.push(time.id);
+            }
+        }
         Ok(wire::RoomSchedule {
             times: schedule.times.iter().map(|it| shown_time(it, &reader, now_unix)).collect(),
             announcements: schedule.clips.iter().map(|it| shown_clip(state, it)).collect(),
@@ -176,6 +185,7 @@ impl ScheduleService {
             wall_text: schedule.wall_text.clone(),
             next_time: next.and_then(|(stored, _)| stored.time.as_ref()).map_or(0, |time| time.id),
             next_due_unix: next.map_or(0, |(_, due)| due.due_unix),
+            without_music,
         })
     }
 }
