@@ -164,6 +164,11 @@ impl Target {
         }
     }
 
+    /// Whether using this room takes the place of another default room.
+    pub(crate) fn replaces_default(&self) -> bool {
+        self.known.as_ref().and_then(KnownRooms::last).is_some_and(|last| last != self.room)
+    }
+
     /// Notes that this process plays the room, until the result is dropped: see [`players`].
     pub(crate) fn register_player(&self, options: &Options, is_host: bool) -> Option<HeldFile> {
         let folder = players_folder(options, &self.cluster)?;

@@ -13,10 +13,15 @@ use crate::print::output::Output;
 use crate::print::text;
 
 impl View {
-    /// The room that somebody asks about.
-    pub(super) async fn asked_at(target: &mut Target, args: &LookArgs) -> Result<Self, Failure> {
+    /// The room that somebody asks about. They may not expect that it becomes the default, so they are told.
+    pub(super) async fn asked_at(
+        target: &mut Target,
+        args: &LookArgs,
+        output: Output,
+    ) -> Result<Self, Failure> {
+        let is_new_default = target.replaces_default();
         let looked = Self::read(target, args.stale).await;
-        looked.map_err(|failure| match (args.stale, failure.code()) {
+        let view = looked.map_err(|failure| match (args.stale, failure.code()) {
             (true, ErrorCode::RoomUnknown) => Failure::refused(
                 ErrorCode::RoomUnknown,
                 format!(
@@ -25,7 +30,12 @@ impl View {
                 ),
             ),
             _ => unanswered(failure, SHOW_STALE),
-        })
+        })?;
+        if is_new_default {
+            let name = text::clean(view.room.name());
+            output.remark(&format!("later commands act on '{name}'; `jam use ROOM` changes that"));
+        }
+        Ok(view)
     }
 
     /// The room for who needs no more than its name: from one node, if no majority answers.

@@ -105,7 +105,7 @@ impl<'a> Listing<'a> {
         output: Output,
     ) -> Result<Self, Failure> {
         let mut target = Target::find(options, look.room.word()).await?;
-        let view = View::asked_at(&mut target, look).await?;
+        let view = View::asked_at(&mut target, look, output).await?;
         tell_age(output, look.stale, view.reply.stale_ms);
         Ok(Self { target, view, order: None, is_stale: look.stale, format, output })
     }

@@ -161,7 +161,8 @@ pub(super) async fn status(
     output: Output,
 ) -> Result<(), Failure> {
     let mut target = Target::find(options, args.look.room.word()).await?;
-    let (view, is_stale) = (View::asked_at(&mut target, &args.look).await?, args.look.stale);
+    let view = View::asked_at(&mut target, &args.look, output).await?;
+    let is_stale = args.look.stale;
     let stale_ms = view.reply.stale_ms;
     tell_age(output, is_stale, stale_ms);
     let details = live::details(&mut target, &view).await;
@@ -281,8 +282,9 @@ fn status_text(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetai
     let queue = view.room.queue_at(view.settled());
     let current = sounding.entry.as_ref().map(|entry| entry.id);
     let upcoming: Vec<_> = queue.into_iter().filter(|entry| Some(entry.id) != current).collect();
-    if let Some(shown) = Shown::with_sections(view, order) {
-        out += &format!("\n{}\n", shown.entries(&upcoming));
+    let sections = Shown::with_sections(view, order).map(|shown| shown.entries(&upcoming));
+    if let Some(sections) = sections.filter(|text| !text.is_empty()) {
+        out += &format!("\n{sections}\n");
     } else if upcoming.is_empty() {
         let is_repeated = sounding.entry.is_some() && view.room.repeat() != Repeat::Off;
         let next = if is_repeated { "Then it begins again." } else { "Nothing comes after it." };

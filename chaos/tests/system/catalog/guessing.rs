@@ -90,6 +90,7 @@ fn playlists_take_bare_names_ranges_and_after() -> Result<()> {
         assert_eq!(site.titles("ann", &format!("playlist play {words}"))?, ["Secret"]);
         assert_eq!(site.text("ann", "use", "name")?, room);
     }
+    site.expect_shown("ann", "status Attic", "later commands act on 'Attic'")?;
     site.jam("ann", "like --type album crossing")?;
     site.expect_shown("ann", "likes", "Crossing")?;
     assert!(site.jam("ann", "likes")?.is_empty());
