@@ -143,7 +143,10 @@ pub(super) async fn report_returns(party: &Party<'_>, mut away: Vec<String>) {
 async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool, Failure> {
     let mut target = party.target().await?;
     if let Some(text) = Box::pin(schedule::awaited_start(party, &mut target)).await? {
-        notice(&party.user, "scheduled", &text).await;
+        // A room that was playing when the power failed plays on.
+        if !View::of(&mut target).await?.room.is_sounding() {
+            notice(&party.user, "scheduled", &text).await;
+        }
         return Ok(true);
     }
     let is_open = Box::pin(begin_evening(&party.user, &mut target)).await?;

@@ -135,7 +135,7 @@ pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Re
     let kept = swap::commit(folder, &state)?;
     folder.remove(SUBSONIC_PASSWORD)?;
     let mut text = format!("Joining as a new machine.{}", swap::describe(kept.as_deref()));
-    if had_sources {
+    if had_sources && args.folders.is_empty() {
         text += " This party gets only the music that you name for it. To share a folder, quit and repeat the command with `--add DIR`.";
     }
     banner::event(typed, "rejoining", &text, json!({"kept": kept.as_deref().map(text::path)}))

@@ -166,7 +166,7 @@ fn describe(state: &Shard, source: &Source, operates: bool, reports: &Reports) -
             format!("node {node} runs without its --music flag or --subsonic URL; its songs keep their places in playlists, and return with the folder under any name")
         }),
         Some(Err(error)) => Err(error.to_string()),
-        None if node == 0 => Err("its machine is not part of the recovered cluster".to_owned()),
+        None if node == 0 => Err("its machine has not joined since the restore or recovery; `jam cluster invite` makes a token for it".to_owned()),
         None => Err(format!("node {node} is not a member of the cluster")),
     };
     let accounts = source.accounts.iter().flatten().filter(|_| operates);
