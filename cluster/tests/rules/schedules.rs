@@ -246,6 +246,11 @@ async fn the_schedule_names_an_alarm_whose_playlist_was_deleted() {
         wire::DeletePlaylistRequest { playlist, request: "delete".into(), ..Default::default() };
     settled(async || playlists.clone().delete(delete.clone()).await).await.expect("it is deleted");
     assert_eq!(without_music().await, [2]);
+
+    let due = show(&owner, &site.room).await.expect("the schedule").times[1].next_unix;
+    site.cluster.set_date(due as u64);
+    let miss = wait("the miss", async || show(&owner, &site.room).await.ok()?.misses.pop()).await;
+    assert!(miss.time == 2 && miss.reason.starts_with("its music was deleted"), "{miss:?}");
 }
 
 #[tokio::test(start_paused = true)]

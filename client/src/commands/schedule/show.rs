@@ -1,6 +1,7 @@
 //! A schedule as text.
 
 use jam_proto::wire::v1::{Announcement, RoomSchedule, WeeklyTime};
+use jiff::Timestamp;
 use serde_json::json;
 
 use crate::print::output::Output;
@@ -31,9 +32,23 @@ pub(super) fn all(schedule: &RoomSchedule, output: Output) {
     for id in &schedule.without_music {
         output.warn(&format!("the music of time {id} is gone; remove the time, and set a new one"));
     }
+    if let Some(warning) = overdue(schedule, Timestamp::now().as_second()) {
+        output.warn(&warning);
+    }
     if !misses.is_empty() {
         output.remark("`jam schedule dismiss` forgets the times that did not fire");
     }
+}
+
+/// The list already shows the next date of a time that is still being tried, as if it had fired.
+fn overdue(schedule: &RoomSchedule, now_unix: i64) -> Option<String> {
+    let RoomSchedule { next_time: id, next_due_unix: due_unix, .. } = *schedule;
+    (id != 0 && due_unix < now_unix).then(|| {
+        let due = dates::minute(due_unix);
+        format!(
+            "time {id} was due at {due} and has not fired yet; Jam keeps trying for ten minutes"
+        )
+    })
 }
 
 /// `  1  weekdays 07:00 Europe/Berlin: start Morning, on Bedroom at volume 30; next 2027-01-04 07:00 CET`
@@ -86,6 +101,14 @@ mod tests {
     use jam_proto::wire::v1::ScheduledSpeaker;
 
     use super::*;
+
+    #[test]
+    fn a_time_is_overdue_until_it_has_fired() {
+        let schedule = RoomSchedule { next_time: 2, next_due_unix: 600, ..Default::default() };
+        assert_eq!(overdue(&schedule, 599), None);
+        assert!(overdue(&schedule, 610).is_some_and(|it| it.starts_with("time 2 was due at ")));
+        assert_eq!(overdue(&RoomSchedule::default(), 610), None);
+    }
 
     #[test]
     fn a_time_says_when_and_what() {

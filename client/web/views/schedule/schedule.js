@@ -64,7 +64,8 @@ function misses({ room, show }, all) {
 }
 
 /** @param {Editor} editor @param {RoomSchedule} schedule @param {HouseSpeaker[] | undefined} house */
-function times({ room, show }, { times: all, without_music: withoutMusic }, house) {
+function times({ room, show }, schedule, house) {
+  const { times: all, without_music: withoutMusic, next_time: nextTime, next_due_unix: nextDue } = schedule;
   const save = (/** @type {Input<WeeklyTime>} */ time) => rpc('Schedule/SaveTime', { room, time }).then(show);
   const row = (/** @type {WeeklyTime} */ time) => {
     const { id, off, zone, next_unix: next } = time;
@@ -80,6 +81,7 @@ function times({ room, show }, { times: all, without_music: withoutMusic }, hous
     const lost = time.speakers.filter((speaker) => house?.every((it) => it.id !== speaker.id));
     const warnings = [
       withoutMusic.includes(id) && 'Its music is gone; choose other music',
+      id === nextTime && nextDue * 1000 < Date.now() && 'Due, but it has not fired yet',
       lost.length > 0 && `You may no longer use ${namesOf(lost)}`,
     ];
     const about = lines(name, whatOf(time), ...warnings, zone !== ownZone() && zone, next > 0 && nextOf(time));

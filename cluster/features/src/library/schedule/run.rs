@@ -170,6 +170,10 @@ impl Firing {
             }
             // A music folder that is offline may come back, and so may a station.
             let may_return = matches!(error.code(), ErrorCode::NotCopied | ErrorCode::FetchFailed);
+            if error.code() == ErrorCode::ItemUnknown && !self.time.has_station_or_mix() {
+                "its music was deleted, is empty, or is no longer shared".clone_into(&mut failure);
+                break;
+            }
             if !is_temporary(&error) && !may_return {
                 failure = error.to_string();
                 break;
