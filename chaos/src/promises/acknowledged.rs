@@ -176,12 +176,15 @@ fn enqueued(replay: &Replay<'_>, step: &Step, name: &str, found: &mut Findings) 
         .and_then(|command| Some((&command.room, command.command.as_ref()?.kind.as_ref()?)));
     let Some((room, Kind::Enqueue(Enqueue { track, .. }))) = command else { return };
     let Some(reply) = step.reply().filter(|reply| reply.rejection.is_none()) else { return };
-    let event = replay.room(room).and_then(|room| room.events.get(&reply.revision));
-    let added = event.and_then(|(event, _)| match &event.kind {
+    // The reply names the command's last event. In a room with a play order, that may be a move which follows the addition.
+    let revisions = step.events.iter().filter(|(code, _)| code == room).map(|(_, it)| *it);
+    let first = revisions.min().unwrap_or(reply.revision);
+    let events = (first..=reply.revision).filter_map(|it| replay.room(room)?.events.get(&it));
+    let mut added = events.filter_map(|(event, _)| match &event.kind {
         Some(Happened::Enqueued(enqueued)) => enqueued.entry.as_ref(),
         _ => None,
     });
-    if added.is_none_or(|added| (added.id, &added.track) != (reply.entry, track)) {
+    if !added.any(|added| (added.id, &added.track) == (reply.entry, track)) {
         found.broken(
             format!(
                 "{name} was to add a song and was told entry {}, which is not what was added",
