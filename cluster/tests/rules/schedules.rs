@@ -107,6 +107,28 @@ async fn upload(node: &Signed, name: &str, period: usize) -> TrackId {
     id
 }
 
+async fn keep_song(node: &Signed) -> wire::Row {
+    let track = upload(node, "Sunrise", 20).await.to_string();
+    let keep = wire::KeepRequest { track, ..Default::default() };
+    let keeping = settled(async || LibraryClient::new(node.clone()).keep(keep.clone()).await);
+    keeping.await.expect("a song of the library")
+}
+
+/// A whole minute that comes before the access tokens expire, in Unix seconds.
+fn soon(site: &Site) -> i64 {
+    (site.cluster.date() / 60 + 2) * 60
+}
+
+fn daily_alarm(due: i64) -> wire::WeeklyTime {
+    wire::WeeklyTime {
+        days: (1..=7).collect(),
+        minute: (due / 60 % 1440) as u32,
+        zone: "UTC".into(),
+        action: "start".into(),
+        ..Default::default()
+    }
+}
+
 /// Lists a house speaker. It is dropped after some seconds unless it watches.
 async fn attach(node: &Signed, run: &str, name: &str) {
     let asked = wire::AttachSpeakerRequest {
@@ -190,19 +212,9 @@ async fn a_pause_fires_however_late_and_a_start_is_reported_after_eleven_minutes
 async fn an_alarm_starts_a_daily_mix_that_nobody_has_asked_for() {
     let site = Site::start(1, &[]).await;
     let owner = site.at(1, &site.operator);
-    let track = upload(&owner, "Sunrise", 20).await.to_string();
-    let keep = wire::KeepRequest { track, ..Default::default() };
-    let keeping = settled(async || LibraryClient::new(owner.clone()).keep(keep.clone()).await);
-    keeping.await.expect("a song of the library");
-    let due = (site.cluster.date() / 60 + 2) * 60;
-    let alarm = wire::WeeklyTime {
-        days: (1..=7).collect(),
-        minute: (due / 60 % 1440) as u32,
-        zone: "UTC".into(),
-        action: "start".into(),
-        list: wire::WeeklyTime::DAILY_MIX.into(),
-        ..Default::default()
-    };
+    keep_song(&owner).await;
+    let due = soon(&site);
+    let alarm = wire::WeeklyTime { list: wire::WeeklyTime::DAILY_MIX.into(), ..daily_alarm(due) };
     assert_eq!(save(&owner, &site.room, alarm).await, Ok(1));
     site.cluster.set_date(due as u64);
 
@@ -214,10 +226,7 @@ async fn an_alarm_starts_a_daily_mix_that_nobody_has_asked_for() {
 async fn the_schedule_names_an_alarm_whose_playlist_was_deleted() {
     let site = Site::start(1, &[]).await;
     let owner = site.at(1, &site.operator);
-    let track = upload(&owner, "Sunrise", 20).await.to_string();
-    let keep = wire::KeepRequest { track, ..Default::default() };
-    let keeping = settled(async || LibraryClient::new(owner.clone()).keep(keep.clone()).await);
-    let song = keeping.await.expect("a song of the library");
+    let song = keep_song(&owner).await;
     let create = wire::CreatePlaylistRequest {
         name: "Calm".into(),
         ids: vec![song.id.clone()],
@@ -227,15 +236,12 @@ async fn the_schedule_names_an_alarm_whose_playlist_was_deleted() {
     let playlists = PlaylistsClient::new(owner.clone());
     let created = settled(async || playlists.clone().create(create.clone()).await).await;
     let playlist = created.expect("an edit").playlist.and_then(|it| it.row).expect("a playlist").id;
-    for (list, off) in [(&song.id, false), (&playlist, false), (&playlist, true)] {
-        let alarm = wire::WeeklyTime {
-            days: vec![1],
-            zone: "UTC".into(),
-            action: "start".into(),
-            list: list.clone(),
-            off,
-            ..Default::default()
-        };
+    let due = soon(&site);
+    let later = due + 3600;
+    for (list, at, off) in
+        [(&song.id, later, false), (&playlist, due, false), (&playlist, later, true)]
+    {
+        let alarm = wire::WeeklyTime { list: list.clone(), off, ..daily_alarm(at) };
         save(&owner, &site.room, alarm).await.expect("an alarm");
     }
     let without_music =
@@ -247,7 +253,6 @@ async fn the_schedule_names_an_alarm_whose_playlist_was_deleted() {
     settled(async || playlists.clone().delete(delete.clone()).await).await.expect("it is deleted");
     assert_eq!(without_music().await, [2]);
 
-    let due = show(&owner, &site.room).await.expect("the schedule").times[1].next_unix;
     site.cluster.set_date(due as u64);
     let miss = wait("the miss", async || show(&owner, &site.room).await.ok()?.misses.pop()).await;
     assert!(miss.time == 2 && miss.reason.starts_with("its music was deleted"), "{miss:?}");
@@ -260,10 +265,7 @@ async fn an_alarm_sounds_after_the_last_song_and_names_the_speaker_that_was_off(
     let room = &site.room;
     let owner = site.at(1, &site.operator);
     let guest = site.at(1, &site.invite("Sam", Purpose::Room(room.clone(), Role::Guest)).await);
-    let track = upload(&owner, "Sunrise", 20).await.to_string();
-    let keep = wire::KeepRequest { track, ..Default::default() };
-    let keeping = settled(async || LibraryClient::new(owner.clone()).keep(keep.clone()).await);
-    let song = keeping.await.expect("a song of the library");
+    let song = keep_song(&owner).await;
     let last = wire::LastSongRequest { room: room.to_string(), ..Default::default() };
     let closing = settled(async || PartyClient::new(owner.clone()).last_song(last.clone()).await);
     closing.await.expect("the last song");
@@ -279,17 +281,13 @@ async fn an_alarm_sounds_after_the_last_song_and_names_the_speaker_that_was_off(
         }
     });
 
-    let due = (site.cluster.date() / 60 + 2) * 60;
+    let due = soon(&site);
     let named = |name: &str| wire::ScheduledSpeaker { id: String::new(), name: name.into() };
     let alarm = wire::WeeklyTime {
-        days: (1..=7).collect(),
-        minute: (due / 60 % 1440) as u32,
-        zone: "UTC".into(),
-        action: "start".into(),
         list: song.id,
         speakers: vec![named("bedroom"), named("Kitchen")],
         volume: Some(30),
-        ..Default::default()
+        ..daily_alarm(due)
     };
     assert_eq!(save(&guest, room, alarm.clone()).await, Err(ErrorCode::NotAllowed));
     assert_eq!(save(&owner, room, alarm).await, Ok(1));
@@ -335,14 +333,10 @@ async fn an_alarm_after_an_outage_names_a_borrowed_speaker_that_did_not_return()
         let sending = settled(async || SpeakersClient::new(owner.clone()).send(send.clone()).await);
         sending.await.expect("it is lent");
 
-        let due = (site.cluster.date() / 60 + 2) * 60;
+        let due = soon(&site);
         let alarm = wire::WeeklyTime {
-            days: (1..=7).collect(),
-            minute: (due / 60 % 1440) as u32,
-            zone: "UTC".into(),
-            action: "start".into(),
             speakers: vec![wire::ScheduledSpeaker { id, name: "Kitchen".into() }],
-            ..Default::default()
+            ..daily_alarm(due)
         };
         assert_eq!(save(&owner, room, alarm).await, Ok(1));
         // As after a night without power, the leader is new and has had no heartbeat.
