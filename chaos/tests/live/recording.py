@@ -69,14 +69,24 @@ class Recording:
                 found.append((b, f"a shift of {shift_us:.0f} µs"))
         return sorted(found)
 
-    def quiet_instants(self, from_ns: int, to_ns: int) -> list[int]:
-        """The first instant of each quiet stretch, and of each second of it."""
+    def loud_positions(self) -> dict[int, float]:
+        """Without those that jam-ear infers for a codec's faint echo from the sound that follows it."""
+        levels = {at: self.sound(at, at + skew.STEP_NS).std() for at in self.phases}
+        loud = np.median(list(levels.values())) / 2
+        return {at: secs for at, secs in self.positions().items() if levels[at] > loud}
+
+    def sound(self, from_ns: int, to_ns: int) -> np.ndarray:
         sound = np.zeros(round((to_ns - from_ns) * heard.RATE / 1e9))
         instants = from_ns + np.arange(len(sound)) * 1e9 / heard.RATE
         for at, rate, samples in self.runs:
             frames = ((instants - at) * rate / 1e9).astype(int)
             is_played = (frames >= 0) & (frames < len(samples))
             sound[is_played] = samples[frames[is_played]]
+        return sound
+
+    def quiet_instants(self, from_ns: int, to_ns: int) -> list[int]:
+        """The first instant of each quiet stretch, and of each second of it."""
+        sound = self.sound(from_ns, to_ns)
         blocks = sound[: len(sound) // QUIET_FRAMES * QUIET_FRAMES].reshape(-1, QUIET_FRAMES)
         levels = blocks.std(axis=1)
         quiet = set(np.flatnonzero(levels <= QUIET_SHARE * np.percentile(levels, 90)))

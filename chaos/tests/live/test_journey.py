@@ -53,7 +53,7 @@ class Journey(LiveCase):
                 self.expect_song_resumed(recording, start_ns)
 
     def expect_song_resumed(self, recording: Recording, pipe_start_ns: int) -> None:
-        song = {at: secs for at, secs in recording.positions().items() if secs >= SONG_START}
+        song = {at: secs for at, secs in recording.loud_positions().items() if secs >= SONG_START}
         before = [at for at in song if at < pipe_start_ns]
         after = [at for at in song if at >= pipe_start_ns]
         self.assertTrue(before and after, f"{recording.name} did not play the song before and after the pipe")
