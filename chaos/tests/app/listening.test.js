@@ -225,6 +225,7 @@ test('a song that was listed while its folder was offline can be added once that
   server.jam('library', 'scan', '--wait');
   const { state } = await find('Late Arrival');
   const room = await party('Velvet Gardens');
+  await until('a copy of the queued song', async () => (await find('Velvet Gardens')).state === 'copied');
   await sam.go(`/j/${room}`);
   renameSync(server.music, away);
   scan();

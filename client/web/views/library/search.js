@@ -18,7 +18,9 @@ import { genreTiles, isPlayable, itemRow, shelf } from './rows.js';
 
 const SUGGESTIONS = 6;
 /** The most rows that a node lists at once. */
-const CANDIDATES = 500;
+const PAGE_ROWS = 500;
+/** How many songs are looked through for some that can play. */
+const CANDIDATES_MAX = 2_000;
 const TYPES = {
   '': 'All',
   song: 'Songs',
@@ -215,9 +217,13 @@ async function roomSongs(words, except) {
 /** Replaces songs that can't play now, if the library has others. @param {Row[]} songs */
 async function preferPlayable(songs) {
   if (songs.every(isPlayable)) return songs;
-  const { rows } = await catalog('List', { type: 'song', order: 'random', seed, limit: CANDIDATES });
-  const playable = rows.filter(isPlayable).slice(0, SUGGESTIONS);
-  return playable.length > 0 ? playable : songs;
+  for (let offset = 0; offset < CANDIDATES_MAX; offset += PAGE_ROWS) {
+    const { rows } = await catalog('List', { type: 'song', order: 'random', seed, offset, limit: PAGE_ROWS });
+    const playable = rows.filter(isPlayable);
+    if (playable.length > 0) return playable.slice(0, SUGGESTIONS);
+    if (rows.length < PAGE_ROWS) break;
+  }
+  return songs;
 }
 
 async function suggestions() {
