@@ -24,18 +24,27 @@ list_slowest_tests() {
     [ -z "$slowest" ] || printf '\nSlowest tests:\n%s\n' "$slowest"
 }
 
+# failure_excerpt STAGE: the first failure that the stage has printed or, if none is found, the end of its output.
+failure_excerpt() {
+    local first='^✖ failing tests:|^(FAIL|ERROR): |panicked at '
+    sed -E 's/\x1b\[[0-9;]*m//g' "$logs/$1.log" >"$logs/plain"
+    { grep -E -m 1 -A 24 "$first" "$logs/plain" || tail -n 40 "$logs/plain"; } | cut -c -300
+    sed -nE 's/^ *(FAIL|TIMEOUT|SIG[A-Z]+) \[[^]]*\] (\([^)]*\) )?(.*)/failed: \3/p; s/^ *✖ (.*) \([0-9.]+ms\)$/failed: \1/p' "$logs/plain" |
+        awk '!seen[$0]++ && ++count <= 10'
+}
+
 report() {
     local stage failed
     failed=$(failed_stages)
-    # A CI service may keep only the end of the output.
-    for stage in ${CI:+$failed}; do
-        note "=== the end of $stage"
-        tail -n 60 "$logs/$stage.log" | cut -c -300
-    done
     say
     for stage in $(finished_stages); do cat "$logs/$stage.result"; done
     row total "$SECONDS" ""
     list_slowest_tests
     has_finished only || list_omissions
+    # A CI service may keep only the end of the output.
+    for stage in ${CI:+$failed}; do
+        note "=== what failed in $stage"
+        failure_excerpt "$stage"
+    done
     [ -z "$failed" ] || note "failed: $failed"
 }
