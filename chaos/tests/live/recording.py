@@ -91,7 +91,7 @@ class Recording:
         levels = blocks.std(axis=1)
         quiet = set(np.flatnonzero(levels <= QUIET_SHARE * np.percentile(levels, 90)))
         firsts = sorted(block for block in quiet if block - 1 not in quiet or block % 100 == 0)
-        return [int(instants[block * QUIET_FRAMES]) for block in firsts]
+        return [from_ns + int(block) * QUIET_FRAMES * SEC_NS // heard.RATE for block in firsts]
 
     def is_excused(self, at_ns: int) -> bool:
         return any(begin - EXCUSED_NS <= at_ns <= end + EXCUSED_NS for begin, end in self.excuses)
