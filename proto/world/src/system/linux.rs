@@ -13,7 +13,7 @@ use rustix::process::setpriority_process;
 use rustix::time::{ClockId, clock_gettime};
 use thread_priority::{
     RealtimeThreadSchedulePolicy, ThreadPriority, ThreadSchedulePolicy,
-    set_thread_priority_and_policy, unix::thread_native_id,
+    set_thread_priority_and_policy, thread_schedule_policy, unix::thread_native_id,
 };
 
 /// cpal's name for the default audio backend.
@@ -58,11 +58,15 @@ pub fn lower_thread_priority() {
     let _ = setpriority_process(None, LOWERED_NICE);
 }
 
-/// Gives the calling thread the lowest real-time priority, or else a low nice value.
+/// Gives the calling thread the lowest real-time priority, or else a low nice value. A real-time thread keeps its priority.
 ///
 /// # Errors
 /// Neither is allowed.
 pub fn raise_thread_priority() -> rustix::io::Result<()> {
+    // Under `chrt`, the lowest priority would put this thread behind all others of its process.
+    if let Ok(ThreadSchedulePolicy::Realtime(_)) = thread_schedule_policy() {
+        return Ok(());
+    }
     let round_robin = ThreadSchedulePolicy::Realtime(RealtimeThreadSchedulePolicy::RoundRobin);
     set_thread_priority_and_policy(thread_native_id(), ThreadPriority::Min, round_robin)
         .or_else(|_| setpriority_process(None, RAISED_NICE))
@@ -123,8 +127,21 @@ impl FolderWatches {
 #[cfg(test)]
 mod tests {
     use rustix::process::Signal;
+    use thread_priority::get_current_thread_priority;
 
     use super::*;
+
+    #[test]
+    fn raising_never_lowers_a_real_time_thread() {
+        let fifo = ThreadSchedulePolicy::Realtime(RealtimeThreadSchedulePolicy::Fifo);
+        let second = ThreadPriority::Crossplatform(2u8.try_into().unwrap());
+        // A user who may not do this stays at the normal policy throughout.
+        let _ = set_thread_priority_and_policy(thread_native_id(), second, fifo);
+        let schedule = || (thread_schedule_policy(), get_current_thread_priority());
+        let before = schedule();
+        let _ = raise_thread_priority();
+        assert_eq!(schedule(), before);
+    }
 
     #[test]
     fn what_nohup_and_shells_have_ignored_is_found() {
