@@ -192,9 +192,6 @@ test('an app password works at /rest until it is revoked', async () => {
 
 test('a refused scrobbling token is shown, and its plays go out with the next one', async () => {
   const connection = async () => (await ann.rpc('Scrobbling/List')).scrobblers[0];
-  // A button of the view that is being replaced would update only that one.
-  await ann.go('/');
-  await ann.lacks('#connect-listenbrainz');
   await ann.go('/account');
   await ann.tap('#connect-listenbrainz');
   await ann.fill('#url', `http://${brainz.address}`);

@@ -41,6 +41,8 @@ export async function party(...titles) {
     else await tab.go(`/j/${room}${tab === sam ? new URL(link).hash : ''}`);
     await tab.tap('#as-remote');
     await tab.says('#step');
+    // Entering ends with a navigation of its own.
+    await tab.lacks('#as-remote');
   }
   return room;
 }

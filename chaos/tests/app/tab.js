@@ -10,12 +10,16 @@ export const SIZES = { phone: { width: 390, height: 844 }, desktop: { width: 144
 export class Tab {
   /** Uncaught errors, violations of the content policy, and axe's findings. */
   problems = [];
+  #unanswered = new Set();
 
   static async open(browser, size) {
     const tab = new Tab();
     tab.page = await browser.newPage(SIZES[size]);
     tab.page.on?.('pageerror', (error) => tab.problems.push(error.stack ?? JSON.stringify(error)));
     tab.page.on?.('console', (line) => /Content.Security.Policy/i.test(line.text()) && tab.problems.push(line.text()));
+    tab.page.on?.('request', (request) => tab.#unanswered.add(request));
+    for (const end of ['requestfinished', 'requestfailed'])
+      tab.page.on?.(end, (request) => tab.#unanswered.delete(request));
     return tab;
   }
 
@@ -29,9 +33,14 @@ export class Tab {
     return this.page.evaluate(code, ...values);
   }
 
-  /** Navigates inside the app. */
-  go(path) {
-    return this.run(async (path) => (await import('/web/app/state/address.js')).go(path), path);
+  /** Navigates inside the app. The previous view stays while the next one loads, so this waits until it is gone. */
+  async go(path) {
+    await this.run(async (path) => {
+      const { go } = await import('/web/app/state/address.js');
+      window.previousView = document.getElementById('view').firstElementChild;
+      go(path);
+    }, path);
+    await this.waitFor(`the view before ${path} to go`, () => !window.previousView?.isConnected);
   }
 
   rpc(...call) {
@@ -41,9 +50,9 @@ export class Tab {
   async waitFor(what, code, ...values) {
     // While it loads, a page answers with errors.
     return until(what, () => this.run(code, ...values).catch(() => null)).catch(async (error) => {
-      assert.fail(
-        `${error.message}; the page says: ${(await this.run(() => document.body.innerText)).replace(/\n+/g, ' | ')}\n${this.problems}`,
-      );
+      const [path, text] = await this.run(() => [location.pathname, document.body.innerText.replace(/\n+/g, ' | ')]);
+      const urls = [...this.#unanswered].map((request) => request.url());
+      assert.fail(`${error.message}; ${path} says: ${text}\nunanswered: ${urls}\n${this.problems}`);
     });
   }
 

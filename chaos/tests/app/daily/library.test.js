@@ -12,8 +12,6 @@ let collection, blue;
 
 const find = async (words, type) => (await ann.rpc('Catalog/Search', { words, type })).rows[0];
 const open = async (tab, title, type) => {
-  // The previous view stays while the next one loads, and may have the same title.
-  await tab.run(() => document.querySelector('h1')?.remove());
   await tab.go(`/${type}/${(await find(title, type)).id}`);
   await tab.says('h1', title);
 };
