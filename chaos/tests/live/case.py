@@ -16,7 +16,8 @@ import numpy as np
 from bridged import Rig
 from page import HOST
 from players import free_port, wait_for
-from recording import SEC_NS, Recording, Stalls
+from recording import SEC_NS, Recording
+from stalls import Stalls
 
 # This is less than the encoder's look-ahead, and can't be heard. `scripts/bench live` has the figures.
 SKEW_US_MAX = 5000

@@ -1,13 +1,12 @@
 """Finds gaps and shifts in a recording of the rig's noise, also after lossy codecs."""
 
-import threading
-import time
 from itertools import pairwise
 
 import heard
 import numpy as np
 import skew
 from bridged import Rig
+from stalls import Stalls
 
 SEC_NS = 10**9
 # A codec fills a short gap with a faint echo. Over 10 ms the noise has at least a third of its usual level.
@@ -17,29 +16,10 @@ QUIET_FRAMES = heard.RATE // 100
 SHIFT_US_MAX = 1000
 # jam-ear loses its place for a moment where a player changes its speed.
 UNRECOGNIZED_NS_MAX = 300_000_000
-# As in chaos/src/harness/stall_detector.rs.
-NAP_SECS = 0.02
-STALL_NS = 80_000_000
-# From before a card runs dry, or the machine stalls, until its player is in step again.
-EXCUSED_NS = 700_000_000
 
 
-class Stalls(threading.Thread):
-    """Notes when the machine was too busy to play music."""
-
-    def __init__(self) -> None:
-        super().__init__(daemon=True)
-        self.spans: list[tuple[int, int]] = []
-        self.is_over = threading.Event()
-        self.start()
-
-    def run(self) -> None:
-        before_ns = time.monotonic_ns()
-        while not self.is_over.wait(NAP_SECS):
-            now_ns = time.monotonic_ns()
-            if now_ns - before_ns > STALL_NS:
-                self.spans.append((before_ns, now_ns))
-            before_ns = now_ns
+class TooDisturbedError(AssertionError):
+    """The machine explains every fault, but leaves too little to check."""
 
 
 class Recording:
@@ -49,10 +29,7 @@ class Recording:
         self.name = name
         self.phases = rig.phases(name)
         self.runs, underruns = heard.runs(f"{rig.folder}/{name}")
-        self.excuses = list(stalls.spans)
-        # Chromium's buffer is so short that it runs dry in shorter pauses than a stall.
-        if name == "page":
-            self.excuses += [(at, at) for at in underruns]
+        self.excuses = stalls.excuses(name, underruns)
 
     def positions(self) -> dict[int, float]:
         return {at: at / 1e9 - us / 1e6 for at, us in sorted(self.phases.items())}
@@ -69,11 +46,13 @@ class Recording:
                 found.append((b, f"a shift of {shift_us:.0f} µs"))
         return sorted(found)
 
-    def loud_positions(self) -> dict[int, float]:
-        """Without those that jam-ear infers for a codec's faint echo from the sound that follows it."""
-        levels = {at: self.sound(at, at + skew.STEP_NS).std() for at in self.phases}
+    def song_positions(self, start_secs: float) -> dict[int, float]:
+        """Those from `start_secs` on, without what jam-ear infers for a codec's faint echo from the sound after it."""
+        # A page normalizes a song, so only the song's own level tells what is faint.
+        song = {at: secs for at, secs in self.positions().items() if secs >= start_secs}
+        levels = {at: self.sound(at, at + skew.STEP_NS).std() for at in song}
         loud = np.median(list(levels.values())) / 2
-        return {at: secs for at, secs in self.positions().items() if levels[at] > loud}
+        return {at: secs for at, secs in song.items() if levels[at] > loud}
 
     def sound(self, from_ns: int, to_ns: int) -> np.ndarray:
         sound = np.zeros(round((to_ns - from_ns) * heard.RATE / 1e9))
@@ -94,7 +73,7 @@ class Recording:
         return [from_ns + int(block) * QUIET_FRAMES * SEC_NS // heard.RATE for block in firsts]
 
     def is_excused(self, at_ns: int) -> bool:
-        return any(begin - EXCUSED_NS <= at_ns <= end + EXCUSED_NS for begin, end in self.excuses)
+        return any(begin <= at_ns <= end for begin, end in self.excuses)
 
     def expect_unbroken(self, from_ns: int, to_ns: int) -> None:
         """Faults are excused where the machine was too busy, but only in up to half of the time."""
@@ -103,10 +82,11 @@ class Recording:
         summary = f"{self.name}: {len(faults)} faults in {(to_ns - from_ns) / 1e9:.1f} s"
         summary += f", {excused_share:.0%} of which is near a stall or an underrun"
         print(summary)
-        if excused_share <= 0.5:
-            faults = [(at, what) for at, what in faults if not self.is_excused(at)]
-        listed = ", ".join(f"{what} at {(at - from_ns) / 1e9:.2f} s" for at, what in faults[:10])
-        assert not faults, f"{summary}: {listed}"
+        unexcused = [(at, what) for at, what in faults if not self.is_excused(at)]
+        listed = ", ".join(f"{what} at {(at - from_ns) / 1e9:.2f} s" for at, what in unexcused[:10])
+        assert not unexcused, f"{summary}: {listed}"
+        if faults and excused_share > 0.5:
+            raise TooDisturbedError(f"{summary}; repeat the test on an idle machine")
 
     def skew_from(self, other: "Recording", from_ns: int, to_ns: int) -> dict[str, float]:
         """Its median, 99th percentile and maximum over quarters of a second."""

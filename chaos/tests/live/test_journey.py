@@ -11,18 +11,28 @@ from case import LiveCase
 from page import Page
 from piped import FFMPEG, Pipe
 from players import wait_for
-from recording import SEC_NS, Recording
+from recording import SEC_NS, Recording, TooDisturbedError
 
 # Positions in the noise, in seconds.
-PIPE_END = 4
+PIPE_END = 8
 SONG_START = 10
 NOISE_END = 30
 # Fades, and what jam-ear needs to find its place.
 EDGE_SECS = 0.4
+# A recording that the machine has spoiled shows nothing either way. Any other failure is final.
+REPEATS_MAX = 2
 
 
 class Journey(LiveCase):
     def test_a_pipe_is_heard_whole_and_the_song_goes_on_where_it_was(self) -> None:
+        for _ in range(REPEATS_MAX):
+            try:
+                return self.interrupt_a_song()
+            except TooDisturbedError as error:
+                print(error)
+        return self.interrupt_a_song()
+
+    def interrupt_a_song(self) -> None:
         with self.running(1, NOISE_END) as rig:
             page = Page(rig)
             song = f"{rig.folder}/Tide.wav"
@@ -53,14 +63,14 @@ class Journey(LiveCase):
                 self.expect_song_resumed(recording, start_ns)
 
     def expect_song_resumed(self, recording: Recording, pipe_start_ns: int) -> None:
-        song = {at: secs for at, secs in recording.loud_positions().items() if secs >= SONG_START}
+        song = recording.song_positions(SONG_START)
         before = [at for at in song if at < pipe_start_ns]
         after = [at for at in song if at >= pipe_start_ns]
         self.assertTrue(before and after, f"{recording.name} did not play the song before and after the pipe")
         skipped_secs = song[after[0]] - song[before[-1]]
         print(f"{recording.name}: the song stopped at {song[before[-1]]:.2f} s and went on at {song[after[0]]:.2f} s")
         is_excused = recording.is_excused(before[-1]) or recording.is_excused(after[0])
-        # A song that had played on would be more than 6 s further.
+        # A song that had played on would be more than 10 s further.
         self.assertAlmostEqual(skipped_secs, 0, delta=3 if is_excused else 2 * EDGE_SECS, msg=recording.name)
 
 
