@@ -134,7 +134,7 @@ mod tests {
     #[test]
     fn raising_never_lowers_a_real_time_thread() {
         let fifo = ThreadSchedulePolicy::Realtime(RealtimeThreadSchedulePolicy::Fifo);
-        let second = ThreadPriority::Crossplatform(2u8.try_into().unwrap());
+        let second = ThreadPriority::Crossplatform(2u8.try_into().expect("a priority"));
         // A user who may not do this stays at the normal policy throughout.
         let _ = set_thread_priority_and_policy(thread_native_id(), second, fifo);
         let schedule = || (thread_schedule_policy(), get_current_thread_priority());
