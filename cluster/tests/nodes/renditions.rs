@@ -53,6 +53,13 @@ async fn the_current_song_is_ready_for_a_slow_link_and_the_rest_waits_for_a_list
 
     let _listener = jam.spawn(&["join", "--headless", "--output=virtual", "--quality=high"]);
     let high = &[24, 96, 160][..];
+    // Transcoding has a low priority, so on a busy machine all five songs take longer than one wait.
+    for number in 0..5 {
+        wait(&format!("the renditions of song {number}"), async || {
+            made(&cluster, &songs).await.filter(|it| it[number] == high)
+        })
+        .await;
+    }
     until([high, high, high, high, high, &[]]).await;
     jam.done(&["play"]).await;
     wait("the listener to play the better rendition", async || {
