@@ -103,12 +103,21 @@ fn fail_over(plays_on: bool) -> Result<()> {
         let mut lines = trace.lines().skip_while(|line| !line.contains("\"playing\""));
         assert_eq!(lines.find(|it| it.contains("\"ended\"") || it.contains("\"starved\"")), None);
     }
-    assert!(first_start_ms(&site)?.abs_diff(began_ms) <= 1, "the timeline has a gap");
+    let gap_ms = first_start_ms(&site)? - began_ms;
+    assert!(gap_ms.abs() <= 1, "the timeline has a gap of {gap_ms} ms");
     Ok(())
 }
 
 /// When the first song began, if all have followed each other without a gap.
 fn first_start_ms(site: &Collection) -> Result<i64> {
+    // If a song ends before a pick takes effect, a status shows that later moment. Two statuses then disagree.
+    wait_until("two statuses that agree", || {
+        let (first_ms, second_ms) = (implied_start_ms(site)?, implied_start_ms(site)?);
+        Ok((first_ms.abs_diff(second_ms) <= 1).then_some(second_ms))
+    })
+}
+
+fn implied_start_ms(site: &Collection) -> Result<i64> {
     let status = site.jam("host", "status")?.remove(0);
     let number =
         |name: &str| status[name].as_i64().with_context(|| format!("no {name} in {status}"));
