@@ -10,6 +10,7 @@ use std::thread::{JoinHandle, sleep};
 use std::time::Duration;
 
 use crate::harness::cluster::monotonic_ns;
+use crate::harness::pause_detector::PauseDetector;
 
 /// It asks for this much time…
 const WORK_NS: i64 = 1_000_000;
@@ -20,6 +21,8 @@ const STALL_NS: i64 = 80_000_000;
 /// What a stall upsets may be heard this much later, when the sound that was ready has run out, or until it has been
 /// caught up with.
 const AFTERMATH_NS: i64 = 500_000_000;
+/// Until a player whose card ran dry in a short pause is in step again.
+const PAUSE_AFTERMATH_NS: i64 = 300_000_000;
 /// Stalls may excuse half of a run, or this much of a short one.
 const EXCUSED_FLOOR_NS: i64 = 3_000_000_000;
 
@@ -28,12 +31,15 @@ pub struct StallDetector {
     begun_ns: i64,
     over: Arc<AtomicBool>,
     thread: JoinHandle<Vec<(i64, i64)>>,
+    pauses: PauseDetector,
 }
 
 /// When the machine stalled: CLOCK_MONOTONIC nanoseconds, from and to.
 #[derive(Debug, Default)]
 pub struct Stalls {
     spans: Vec<(i64, i64)>,
+    /// The short pauses of single processors, in order.
+    pauses: Vec<(i64, i64)>,
     watched_ns: i64,
 }
 
@@ -42,14 +48,16 @@ impl StallDetector {
     pub fn start() -> Self {
         let over = Arc::new(AtomicBool::new(false));
         let seen = over.clone();
-        Self { begun_ns: monotonic_ns(), over, thread: std::thread::spawn(move || look(&seen)) }
+        let thread = std::thread::spawn(move || look(&seen));
+        Self { begun_ns: monotonic_ns(), pauses: PauseDetector::start(&over), over, thread }
     }
 
     /// Ends it.
     pub fn stop(self) -> Stalls {
         self.over.store(true, Ordering::Relaxed);
         let spans = self.thread.join().unwrap_or_default();
-        let stalls = Stalls::new(spans, monotonic_ns() - self.begun_ns);
+        let mut stalls = Stalls::new(spans, monotonic_ns() - self.begun_ns);
+        stalls.pauses = self.pauses.join();
         if stalls.are_too_many() {
             eprintln!("stalls of the machine cover over half of the run; repeat it on an idle one");
         }
@@ -60,13 +68,18 @@ impl StallDetector {
 impl Stalls {
     /// `spans` are in order, and were seen in a run of `watched_ns`.
     pub(crate) fn new(spans: Vec<(i64, i64)>, watched_ns: i64) -> Self {
-        Self { spans, watched_ns }
+        Self { spans, pauses: Vec::new(), watched_ns }
     }
 
     /// Whether what happened at this instant may be the machine's doing. Stalls that cover most of a run excuse nothing,
     /// because any player would pass.
     pub fn explain(&self, at_ns: i64) -> bool {
-        self.overlap(at_ns, at_ns) && !self.are_too_many()
+        (self.overlap(at_ns, at_ns) && !self.are_too_many()) || self.pauses_explain(at_ns)
+    }
+
+    fn pauses_explain(&self, at_ns: i64) -> bool {
+        let is_near = |(from, to): &(i64, i64)| (*from..=to + PAUSE_AFTERMATH_NS).contains(&at_ns);
+        self.pauses.iter().any(is_near) && !self.cover_too_much(&self.pauses, PAUSE_AFTERMATH_NS)
     }
 
     /// Whether a stall or its aftermath overlaps this span.
@@ -76,10 +89,15 @@ impl Stalls {
 
     /// Whether too little of the run is left to check.
     pub(crate) fn are_too_many(&self) -> bool {
+        self.cover_too_much(&self.spans, AFTERMATH_NS)
+    }
+
+    fn cover_too_much(&self, spans: &[(i64, i64)], aftermath_ns: i64) -> bool {
         let (mut excused_ns, mut counted_until) = (0, i64::MIN);
-        for (from, to) in self.spans() {
-            excused_ns += to + AFTERMATH_NS - from.max(counted_until);
-            counted_until = to + AFTERMATH_NS;
+        for &(from, to) in spans {
+            let until = (to + aftermath_ns).max(counted_until);
+            excused_ns += until - from.max(counted_until);
+            counted_until = until;
         }
         excused_ns > EXCUSED_FLOOR_NS.max(self.watched_ns / 2)
     }
@@ -133,6 +151,18 @@ mod tests {
     fn a_stall_excuses_only_itself_and_its_aftermath() {
         let excused = [-1, 0, 600, 601].map(|ms| stalls(1, 0).explain(ms * MS));
         assert_eq!(excused, [false, true, true, false]);
+    }
+
+    #[test]
+    fn short_pauses_excuse_less_and_have_the_same_cap() {
+        let pauses = |count: i64| {
+            let pauses = (0..count).map(|n| (n * 500 * MS, (n * 500 + 30) * MS)).collect();
+            Stalls { pauses, ..stalls(0, 0) }
+        };
+        let excused = [-1, 0, 330, 331].map(|ms| pauses(1).explain(ms * MS));
+        assert_eq!(excused, [false, true, true, false]);
+        assert!(pauses(30).explain(0));
+        assert!(!pauses(31).explain(0));
     }
 
     #[test]
