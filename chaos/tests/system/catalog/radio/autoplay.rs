@@ -112,7 +112,8 @@ fn fail_over(plays_on: bool) -> Result<()> {
 fn first_start_ms(site: &Collection) -> Result<i64> {
     // If a song ends before a pick takes effect, a status shows that later moment. Two statuses then disagree.
     wait_until("two statuses that agree", || {
-        let (first_ms, second_ms) = (implied_start_ms(site)?, implied_start_ms(site)?);
+        let first_ms = implied_start_ms(site)?;
+        let second_ms = implied_start_ms(site)?;
         Ok((first_ms.abs_diff(second_ms) <= 1).then_some(second_ms))
     })
 }
