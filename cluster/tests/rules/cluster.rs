@@ -49,7 +49,12 @@ pub struct Cluster {
 impl Cluster {
     /// Starts `size` nodes with these flags of `jamd`, and waits until they have a leader, and the feature level that they allow.
     pub async fn start(size: usize, flags: &[&str]) -> Self {
-        let cluster = Self::start_without_waiting(size, flags);
+        Self::start_with_first(size, flags, &[]).await
+    }
+
+    /// As [`Self::start`], with further flags for node 1.
+    pub async fn start_with_first(size: usize, flags: &[&str], first_flags: &[&str]) -> Self {
+        let cluster = Self::launch(size, flags, first_flags);
         let (leader, _) = cluster.leader().await;
         wait("the feature level", async || {
             let survey =
@@ -62,6 +67,10 @@ impl Cluster {
     }
 
     pub fn start_without_waiting(size: usize, flags: &[&str]) -> Self {
+        Self::launch(size, flags, &[])
+    }
+
+    fn launch(size: usize, flags: &[&str], first_flags: &[&str]) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let log = File::create(folder.path().join("log")).expect("a file");
         let logging = tracing_subscriber::fmt()
@@ -80,7 +89,8 @@ impl Cluster {
             folder,
             _logging: tracing::subscriber::set_default(logging.finish()),
         };
-        (1..=size).for_each(|node| cluster.run(node, &[]));
+        cluster.run(1, first_flags);
+        (2..=size).for_each(|node| cluster.run(node, &[]));
         cluster
     }
 

@@ -14,6 +14,7 @@ mod machine;
 mod network;
 #[path = "../common/site.rs"]
 mod site;
+mod songs;
 
 // The tests.
 mod cut_off;
@@ -27,6 +28,7 @@ mod live;
 mod pages;
 mod polling;
 mod presence;
+mod queueing;
 mod schedules;
 mod scrobbling;
 mod station_streams;

@@ -25,6 +25,7 @@ use crate::calls::{Session, create};
 use crate::cluster::{Cluster, wait};
 use crate::listeners::at;
 use crate::site::{Signed, Site, settled};
+use crate::songs::square_wave;
 
 /// 2027-03-28 03:30 in Berlin, where that night has no 02:30.
 const AFTER_GAP: u64 = 1_806_197_400;
@@ -82,16 +83,7 @@ async fn closing_soon(cluster: &Cluster, due: u64) -> (Session, RoomCode) {
 
 /// Ten seconds of a square wave.
 async fn upload(node: &Signed, name: &str, period: usize) -> TrackId {
-    let samples = (0..80_000).map(|at| if at % period < period / 2 { 4000_i16 } else { -4000 });
-    let mut bytes = b"RIFF".to_vec();
-    bytes.extend(160_036_u32.to_le_bytes());
-    bytes.extend(b"WAVEfmt ");
-    // Mono PCM of 16 bits at 8 kHz.
-    bytes
-        .extend([16_u32, 0x1_0001, 8000, 16_000, 0x10_0002].into_iter().flat_map(u32::to_le_bytes));
-    bytes.extend(b"data");
-    bytes.extend(160_000_u32.to_le_bytes());
-    bytes.extend(samples.flat_map(i16::to_le_bytes));
+    let bytes = square_wave(period);
     let id = TrackId(*blake3::hash(&bytes).as_bytes());
     let start = wire::UploadStart {
         id: id.to_wire(),

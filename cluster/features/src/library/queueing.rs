@@ -37,6 +37,8 @@ use super::sources::Sources;
 
 /// So many damaged files at the start of a selection are passed over before the request is refused.
 const ATTEMPTS_MAX: usize = 8;
+/// How often one song is proposed, if its copy is gone each time.
+const PROPOSALS_MAX: usize = 3;
 /// For a deferred song that is named by its hash.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -155,7 +157,7 @@ impl Queueing {
                 tried => Ok(tried.map(|_| None)?),
             };
             match copied {
-                Ok(None) => return Ok(Begun::Queued(self.changes.propose(op(queue)).await?, item)),
+                Ok(None) => return Ok(Begun::Queued(self.propose(op(queue), item).await?, item)),
                 Ok(Some(percent)) => return Ok(Begun::Copying(item, percent)),
                 Err(error) => failure = Some(error),
             }
@@ -168,13 +170,35 @@ impl Queueing {
             (Some((item, queue)), _) => {
                 Ok(Begun::Queued(self.changes.commit(op(&queue)).await?, item))
             }
-            // Whatever became of the copy, nothing was queued.
-            (None, None | Some(ApiError::Unknown)) => Err(ApiError::Unavailable(
-                "the song is still being copied to the nodes; try again".to_owned(),
-            )),
-            (None, Some(error)) => Err(error),
+            (None, Some(error)) => Err(not_queued(error)),
+            (None, None) => Err(still_copying()),
         }
     }
+
+    /// Proposes an operation that queues `item`, which had a copy a moment ago. An entry ahead of it in the log may defer or
+    /// evict that copy, or find its file changed. The song is then copied again.
+    pub(super) async fn propose(&self, op: Op, item: ItemId) -> Result<Answer, ApiError> {
+        for _ in 0..PROPOSALS_MAX {
+            match self.changes.propose(op.clone()).await {
+                Err(error) if error.code() == ErrorCode::NotCopied => {}
+                answer => return answer,
+            }
+            self.sources.copy(item).await.map_err(not_queued)?;
+        }
+        Err(still_copying())
+    }
+}
+
+/// The error of a copy, for a request that has queued nothing. Its outcome is known, whatever became of the copy.
+pub(super) fn not_queued(error: ApiError) -> ApiError {
+    match error {
+        ApiError::Unknown => still_copying(),
+        error => error,
+    }
+}
+
+fn still_copying() -> ApiError {
+    ApiError::Unavailable("the song is still being copied to the nodes; try again".to_owned())
 }
 
 impl Start {

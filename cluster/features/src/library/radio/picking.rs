@@ -17,7 +17,7 @@ use super::reasons::{Basis, in_words};
 use super::{Recommender, is_candidate, tastes};
 use crate::library::changes::operation;
 use crate::library::details::hash;
-use crate::library::queueing::is_temporary;
+use crate::library::queueing::{is_temporary, not_queued};
 
 /// Songs that are tried for one pick. The last attempt takes one that has a copy.
 const ATTEMPTS_MAX: usize = 8;
@@ -138,18 +138,11 @@ impl Recommender {
                 },
             };
             match copied {
-                Ok(()) => return Ok(Some((changes.propose(op).await?, item))),
+                Ok(()) => return Ok(Some((self.queueing.propose(op, item).await?, item))),
                 Err(error) => failure = Some(error),
             }
             failed.push(item.0);
         }
-        match failure {
-            None => Ok(None),
-            // Whatever became of the copy, nothing was queued.
-            Some(ApiError::Unknown) => Err(ApiError::Unavailable(
-                "the song is still being copied to the nodes; try again".to_owned(),
-            )),
-            Some(error) => Err(error),
-        }
+        failure.map_or(Ok(None), |error| Err(not_queued(error)))
     }
 }
