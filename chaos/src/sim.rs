@@ -43,6 +43,7 @@ mod outages;
 pub mod plan;
 mod process;
 pub mod stage;
+mod sweep;
 pub mod time;
 mod work;
 

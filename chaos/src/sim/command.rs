@@ -10,6 +10,7 @@ use serde_json::json;
 use super::one::{Ending, Outcome, Run, inside, plan_path, read_plan, write_plan};
 use super::outages::Subject;
 use super::plan::{Change, EDGES_MAX, Plan, Profile};
+use super::sweep::Sweep;
 use crate::history::output::{Output, wrong_usage};
 use crate::promises::sometimes::{self, Counters};
 
@@ -118,16 +119,17 @@ fn simulated(text: &str) -> Result<Duration, String> {
 impl Sim {
     /// Runs it. The exit code after Jepsen's: 0 all held, 1 broken, 2 it can't be told.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
+        let sweep = Sweep { seeds: &self.seeds.0, jobs: self.jobs };
         let subjects = [
             (self.outages, Subject::Music),
             (self.live, Subject::LiveSound),
             (self.schedules, Subject::Schedule),
         ];
         if let Some((_, subject)) = subjects.into_iter().find(|(is_chosen, _)| *is_chosen) {
-            return super::outages::run(&self.seeds.0, subject, self.planted.as_deref(), output);
+            return super::outages::run(&sweep, subject, self.planted.as_deref(), output);
         }
         if self.departures || self.growth {
-            return super::departures::run(&self.seeds.0, self.growth, output);
+            return super::departures::run(&sweep, self.growth, output);
         }
         if let (Some(path), Some(out)) = (&self.plan, &self.inside) {
             return inside(&read_plan(path)?, out).map(|()| 0);

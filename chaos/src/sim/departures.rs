@@ -5,13 +5,12 @@
 
 mod party;
 
-use std::process::{Command, Stdio};
-
 use anyhow::{Context, ensure};
 use serde_json::json;
 
 use self::party::{ALL, FOUNDER, Party};
 use super::entropy::SEED_VARIABLE;
+use super::sweep::{Sweep, Verdict};
 use crate::history::output::Output;
 
 /// A change that takes more writes does not end.
@@ -40,40 +39,24 @@ fn case_of(seed: u64) -> (&'static Case, usize) {
 }
 
 /// Runs each seed in a process of its own, and returns the exit code.
-pub(super) fn run(seeds: &[u64], is_growth: bool, output: Output) -> anyhow::Result<u8> {
+pub(super) fn run(sweep: &Sweep<'_>, is_growth: bool, output: Output) -> anyhow::Result<u8> {
     if let Ok(seed) = std::env::var(SEED_VARIABLE) {
         let simulate = if is_growth { party::growth::simulate } else { simulate };
         output.say(simulate(seed.parse()?)?);
         return Ok(0);
     }
-    let mut code = 0;
-    for &seed in seeds {
-        let mut child = Command::new(std::env::current_exe()?);
-        child
-            .args(["sim", if is_growth { "--growth" } else { "--departures" }])
-            .env_clear()
-            .env(SEED_VARIABLE, seed.to_string());
-        child.envs(std::env::var_os("JAM_LOG").map(|filter| ("JAM_LOG", filter)));
-        let ran = child.stderr(Stdio::inherit()).output().context("can't start a simulation")?;
-        let ((case, victim), held) = (case_of(seed), ran.status.success());
-        let said = if held { String::from_utf8_lossy(&ran.stdout) } else { "BROKEN".into() };
-        code |= u8::from(!held);
-        if is_growth {
-            output.say(format_args!("seed {seed}: {}", said.trim()));
+    if is_growth {
+        return sweep.run(&["--growth"], |Verdict { seed, held, summary }| {
+            output.say(format_args!("seed {seed}: {summary}"));
             output.result(|| json!({"seed": seed, "held": held}));
-            continue;
-        }
-        output.say(format_args!(
-            "seed {seed}: {}, node {} fails: {}",
-            case.name,
-            victim + 1,
-            said.trim()
-        ));
-        output.result(
-            || json!({"seed": seed, "case": case.name, "victim": victim + 1, "held": held}),
-        );
+        });
     }
-    Ok(code)
+    sweep.run(&["--departures"], |Verdict { seed, held, summary }| {
+        let (case, victim) = case_of(seed);
+        let node = victim + 1;
+        output.say(format_args!("seed {seed}: {}, node {node} fails: {summary}", case.name));
+        output.result(|| json!({"seed": seed, "case": case.name, "victim": node, "held": held}));
+    })
 }
 
 fn simulate(seed: u64) -> anyhow::Result<String> {

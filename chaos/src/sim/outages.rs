@@ -7,7 +7,6 @@ mod live;
 mod schedules;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +18,7 @@ use super::director::Director;
 use super::entropy::SEED_VARIABLE;
 use super::node::SimNode;
 use super::plan::{Fault, FaultKind, OFFICE, Plan, Profile, listener_name, node_name};
+use super::sweep::{Sweep, Verdict};
 use super::{Machine, SimHosts, Time, log, stage};
 use crate::history::output::Output;
 use crate::history::recorder::HistoryRecorder;
@@ -119,7 +119,7 @@ impl Subject {
 
 /// Runs each seed in a process of its own, and returns the exit code.
 pub(super) fn run(
-    seeds: &[u64],
+    sweep: &Sweep<'_>,
     subject: Subject,
     planted: Option<&str>,
     output: Output,
@@ -129,20 +129,13 @@ pub(super) fn run(
         output.say(subject.simulate(seed.parse()?)?);
         return Ok(0);
     }
-    let mut code = 0;
-    for &seed in seeds {
-        let mut child = Command::new(std::env::current_exe()?);
-        child.args(["sim", subject.flag()]).args(planted.map(|bug| format!("--planted={bug}")));
-        child.env_clear().env(SEED_VARIABLE, seed.to_string());
-        child.envs(std::env::var_os("JAM_LOG").map(|filter| ("JAM_LOG", filter)));
-        let ran = child.stderr(Stdio::inherit()).output().context("can't start a simulation")?;
-        let held = ran.status.success();
-        let said = if held { String::from_utf8_lossy(&ran.stdout) } else { "BROKEN".into() };
-        code |= u8::from(!held);
-        output.say(format_args!("seed {seed}: {}", said.trim()));
+    let planted = planted.map(|bug| format!("--planted={bug}"));
+    let mut flags = vec![subject.flag()];
+    flags.extend(planted.as_deref());
+    sweep.run(&flags, |Verdict { seed, held, summary }| {
+        output.say(format_args!("seed {seed}: {summary}"));
         output.result(|| json!({"seed": seed, "held": held}));
-    }
-    Ok(code)
+    })
 }
 
 #[cfg(feature = "planted")]
