@@ -38,6 +38,8 @@ use crate::net::connection::nodes::{NodeDirectory, add_missing};
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(2500);
 /// What a node gets less than we wait, so that its own `unknown` comes before we give up on it.
 const ANSWER_MARGIN: Duration = Duration::from_millis(200);
+/// The time that must be left to send a refused edit again.
+const RETRY_TIME_MIN: Duration = Duration::from_millis(400);
 
 /// The node that commands go to, and how to find another.
 #[derive(Clone)]
@@ -263,7 +265,9 @@ impl ClusterConnection {
                     return Err(error.into());
                 }
                 ErrorKind::Retryable
-                    if !error.wait.is_zero() && Instant::now() + error.wait < self.deadline =>
+                    if !error.wait.is_zero()
+                        && Instant::now() + error.wait
+                            < self.retries_end(maybe_applied.as_deref()) =>
                 {
                     sleep(error.wait).await;
                     continue;
@@ -276,7 +280,8 @@ impl ClusterConnection {
                 }
                 ErrorKind::Refused | ErrorKind::Retryable => {}
             }
-            if !backoff.pause_before(self.deadline).await {
+            let retries_end = self.retries_end(maybe_applied.as_deref());
+            if !backoff.pause_before(retries_end).await {
                 return Err(gave_up(what, maybe_applied.as_deref().copied(), error, &self.status));
             }
             // Whoever answers now; if nobody does, the next attempt at the old door says so.
@@ -285,9 +290,17 @@ impl ClusterConnection {
             {
                 return Err(failure);
             }
-            if Instant::now() >= self.deadline {
+            if Instant::now() >= retries_end {
                 return Err(gave_up(what, maybe_applied.as_deref().copied(), error, &self.status));
             }
+        }
+    }
+
+    /// An edit that is known not to be applied stops early. An attempt that the deadline cuts off would make its outcome unknown.
+    fn retries_end(&self, maybe_applied: Option<&bool>) -> Instant {
+        match maybe_applied {
+            Some(false) => self.deadline.checked_sub(RETRY_TIME_MIN).unwrap_or_else(Instant::now),
+            Some(true) | None => self.deadline,
         }
     }
 }
@@ -303,4 +316,47 @@ pub fn known_addresses(servers: &[Address], status: &ClusterStatusReply) -> Vec<
         }
     }
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_link::Bearer;
+    use jam_world::World;
+
+    use super::*;
+
+    const ROUND_TRIP: Duration = Duration::from_millis(300);
+
+    /// It knows no server, so it never dials.
+    fn connection(patience: Duration) -> ClusterConnection {
+        let dialer = Dialer::new(World::real(), Bearer::default());
+        let address = Address::parse("127.0.0.1:1").expect("an address");
+        ClusterConnection {
+            door: dialer.door(jam_link::channel(dialer.world(), &address, OPTIONS)),
+            dialer,
+            servers: Vec::new(),
+            settles: Settles::OnLeader,
+            deadline: Instant::now() + patience,
+            attempt_timeout: ATTEMPT_TIMEOUT,
+            status: ClusterStatusReply::default(),
+            directory: None,
+        }
+    }
+
+    async fn refuse(_: NodeClient, _: Duration) -> Result<Response<()>, Status> {
+        sleep(ROUND_TRIP).await;
+        let mut status = Status::unavailable("the nodes elect a leader");
+        status.metadata_mut().insert("jam-error", "no_leader".parse().expect("ASCII"));
+        Err(status)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_edit_that_is_always_refused_has_a_known_outcome_at_any_deadline() {
+        for patience in (400..3000).step_by(50).map(Duration::from_millis) {
+            let mut cluster = connection(patience);
+            let refused = cluster.edit("the edit", &mut false, refuse).await;
+            assert_eq!(refused.map_err(|it| it.code()), Err(ErrorCode::NoLeader), "{patience:?}");
+            assert!(cluster.time_left() <= Duration::from_millis(1010), "it gave up too early");
+        }
+    }
 }

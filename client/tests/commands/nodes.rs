@@ -75,7 +75,7 @@ async fn an_edit_waits_for_an_election_and_not_for_a_majority_that_is_gone() {
     assert_eq!((node.rooms(), node.submits()), (1, 4));
     // If the election does not end before the deadline, the edit was not applied and never will be.
     node.set_fault(Fault::Elects(u32::MAX));
-    let refused = user.jam_within("0.5", &["create", "Saturday"]).await;
+    let refused = user.jam_within("2", &["create", "Saturday"]).await;
     assert_eq!((refused.code(), refused.error().as_str()), (1, "no_quorum"));
     node.set_fault(Fault::NoQuorum);
     let before = node.submits();
