@@ -21,6 +21,7 @@ use crate::songs::square_wave;
 /// They are a millisecond apart, which is less than a commit takes, and outlast a scan.
 const REQUESTS: u64 = 60;
 const OWNER: &str = "user 1";
+const SONG: &str = "song-1";
 
 struct Home {
     cluster: Cluster,
@@ -44,13 +45,15 @@ impl Home {
     }
 
     async fn add(&self) -> Result<(), Status> {
-        let (room, id) = (self.room.to_string(), "song-1".to_owned());
+        let room = self.room.to_string();
+        let id = SONG.to_owned();
         let asked = QueueRequest { room, id, user: OWNER.into(), ..Default::default() };
         LibraryClient::new(self.cluster.channel(2)).queue(asked).await.map(drop)
     }
 
     async fn start_radio(&self) -> Result<(), Status> {
-        let (room, id) = (self.room.to_string(), "song-1".to_owned());
+        let room = self.room.to_string();
+        let id = SONG.to_owned();
         let asked = StartRadioRequest { room, id, user: OWNER.into(), ..Default::default() };
         RadioClient::new(self.cluster.channel(2)).start(asked).await.map(drop)
     }
