@@ -7,26 +7,20 @@ where those are fixed. All keys and passwords belong to this throwaway cluster.
 import json
 import os
 import shlex
-import shutil
-import signal
 import subprocess
 import sys
 import tempfile
 import threading
 import time
 import urllib.request
-from collections.abc import Iterator
-from contextlib import contextmanager
 from functools import partial
 from http.server import HTTPServer, SimpleHTTPRequestHandler
 from pathlib import Path
 
 from cargo_build import Json
+from party_commands import ADDRESS, ROOT, browser, host, jam, run, write_silence
 from stored_data import wait_for
-from web_login import Browser
 
-ROOT = Path("/var/lib")
-ADDRESS = "192.0.2.1"
 FEED_PORT = 8000
 # A queue holds about 30 minutes, or six of these songs. The rest of a list is stored as a cursor.
 SONG_SECS = 300
@@ -55,46 +49,6 @@ def record(programs: Path, folder: Path) -> None:
         command = ["unshare", "--map-root-user", "--net", "--mount", "--uts", "sh", "-ec", setup, "-"]
         path = {"PATH": f"{programs}:{os.environ['PATH']}:/usr/sbin"}
         subprocess.run([*command, sys.executable, "-B", __file__, folder.resolve()], env=path, check=True)
-
-
-def start(user: str, words: str, stdout: int) -> subprocess.Popen[bytes]:
-    # Without a PATH, `jam host` finds no tool that would keep the machine awake.
-    environment = {"HOME": str(ROOT / user), "USER": user, "PATH": "/nonexistent", "JAM_RENDITIONS": "none"}
-    command = [str(shutil.which("jam")), "--json", "--deadline=60", *shlex.split(words)]
-    return subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=stdout)
-
-
-def jam(user: str, words: str) -> list[Json]:
-    return [json.loads(line) for line in run(user, words).splitlines()]
-
-
-def run(user: str, words: str) -> str:
-    process = start(user, words, subprocess.PIPE)
-    printed = process.communicate()[0].decode()
-    if process.returncode:
-        sys.exit(f"compat: jam {words}: {printed}")
-    return printed
-
-
-@contextmanager
-def host(user: str, words: str) -> Iterator[Json]:
-    """Yields the line with the link."""
-    with tempfile.NamedTemporaryFile() as out, start(user, f"host {words}", out.fileno()) as process:
-        try:
-            printed = Path(out.name).read_text
-            wait_for(f"{user}'s library", lambda: '"kind":"library"' in printed())
-            yield next(json.loads(line) for line in printed().splitlines() if '"link"' in line)
-        finally:
-            process.send_signal(signal.SIGTERM)
-
-
-def write_silence(path: Path, secs: int, **tags: object) -> None:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    command = ["ffmpeg", "-v", "error", "-f", "lavfi", "-i", "anullsrc=r=8000:cl=mono", "-t", str(secs)]
-    command += [word for name, value in tags.items() for word in ("-metadata", f"{name}={value}")]
-    subprocess.run([*command, "-frame_size", "16384", "-metadata_header_padding", "0", path], check=True)
-    # A scan waits for a file that has just changed, and tar keeps whole seconds.
-    os.utime(path, (1_700_000_000, 1_700_000_000))
 
 
 def write_music() -> None:
@@ -136,14 +90,12 @@ def request_songs() -> str:
     jam("ann", f"add {room} --find 'Dawn 02'")
     last = next(row for row in reversed(jam("ann", f"queue {room} --all")) if row["added_by"] == "sam")
     jam("ann", f"upvote {room} {last['row']}")
-    ann = Browser(f"{ADDRESS}:7700", "ann", Path("ann/.local/share/jam/host/password").read_text().strip())
-    ann.post("/web/api/Social/Invite", {"person": "bob", "target": room, "role": "dj"})
+    browser("ann").post("/web/api/Social/Invite", {"person": "bob", "target": room, "role": "dj"})
     return str(room)
 
 
 def wish_and_vote(party: str) -> None:
-    bob = Browser(f"{ADDRESS}:7700", "bob", Path("bob/.local/share/jam/joined/password").read_text().strip())
-    bob.post("/web/api/Party/AddWish", {"room": party, "text": "Something with bagpipes"})
+    browser("bob").post("/web/api/Party/AddWish", {"room": party, "text": "Something with bagpipes"})
     jam("bob", f"vote {party}")
 
 
