@@ -8,6 +8,8 @@ COLOURS = {"jam": "#2f81f7", "snapcast": "#e8710a"}
 NAMES = {"jam": "Jam", "snapcast": "Snapcast"}
 # No window is as exact, and a logarithm needs a floor.
 LOWEST_US = 0.1
+# A shorter silence does not break a curve, because a window needs sound for only half of its 250 ms.
+LABELLED_GAP_MS = 125
 
 
 def words(x, y, text, anchor="middle", colour=INK, turn=""):
@@ -37,8 +39,23 @@ def strokes(curve):
     return [piece for piece in pieces if piece]
 
 
-def plot(title, curves, mark_secs, mark):
-    """`curves`: by system, (seconds, µs or None); `mark`: what happened then, if anything."""
+def longest_break(pieces):
+    """The seconds at which the longest break between two pieces of a curve begins and ends."""
+    breaks = [(before[-1][0], after[0][0]) for before, after in zip(pieces, pieces[1:])]
+    return max(breaks, key=lambda span: span[1] - span[0])
+
+
+def silence(system, left, right, gap_ms):
+    """A band between two x coordinates, with a label beside it."""
+    colour = COLOURS[system]
+    band = f'<rect x="{left:.1f}" y="{TOP}" width="{right - left:.1f}" height="{BOTTOM - TOP}" fill="{colour}" opacity="0.2"/>'
+    label = f"{NAMES[system]} is silent for {round(gap_ms / 1000, 1):g} s"
+    return [band, words(right + 6, TOP + 18 * (1 + list(NAMES).index(system)), label, "start", colour)]
+
+
+def plot(title, curves, mark_secs, mark, gaps_ms):
+    """`curves`: by system, (seconds, µs or None); `mark`: what happened then, if anything;
+    `gaps_ms`: by system, the longest silence that a player recorded."""
     drawn = {system: strokes(curve) for system, curve in curves.items()}
     points = [point for pieces in drawn.values() for piece in pieces for point in piece] or [(1, 1)]
     low, high = (rounding(math.log10(pick(us for _, us in points))) for rounding, pick in ((math.floor, min), (math.ceil, max)))
@@ -65,6 +82,9 @@ def plot(title, curves, mark_secs, mark):
               words(14, middle, "worst pair of three players", turn=f' transform="rotate(-90 14 {middle:.0f})"')]
     for place, (system, pieces) in enumerate(drawn.items()):
         parts.append(words(RIGHT - 70 * (len(drawn) - 1 - place), 22, NAMES[system], "end", COLOURS[system]))
+        if gaps_ms[system] >= LABELLED_GAP_MS and len(pieces) > 1:
+            from_secs, to_secs = longest_break(pieces)
+            parts += silence(system, x(from_secs), x(to_secs), gaps_ms[system])
         for piece in pieces:
             # A piece of one window would not be seen.
             path = " ".join(f"{x(secs):.1f},{y(us):.1f}" for secs, us in (piece if len(piece) > 1 else piece * 2))

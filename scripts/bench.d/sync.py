@@ -178,6 +178,10 @@ def medians(results, *path):
     return number(median) + ranged, median
 
 
+def longest_gap_ms(results):
+    return max((player.get("longest_gap_ms", 0) for result in results for player in result.get("players", ())), default=0)
+
+
 def remarks(results):
     """What else is to be said of a row's runs of one system: the worst of them."""
     if not results:
@@ -205,7 +209,7 @@ def remarks(results):
     dry = sum(player["underruns"] for result in results for player in result["players"] if "longest_gap_ms" in player)
     if dry:
         yield f"{dry} underruns"
-    gap_ms = max((player.get("longest_gap_ms", 0) for result in results for player in result["players"]), default=0)
+    gap_ms = longest_gap_ms(results)
     yield f"longest gap {number(gap_ms)} ms" if gap_ms else "no gap"
     apart = max((result["apart_secs"] for result in results), default=0)
     if apart:
@@ -297,8 +301,10 @@ def main():
     with open(f"{options.out}/figures.json", "w") as file:
         json.dump(figures, file, indent=1)
     for name, by_system in curves.items():
+        # The curves are those of the first run.
+        gaps_ms = {system: longest_gap_ms(figures[name][system][:1]) for system in by_system}
         with open(f"{options.out}/{name}.svg", "w") as file:
-            file.write(skewplot.plot(ROWS[name].title, by_system, EVENT_SECS, ROWS[name].mark))
+            file.write(skewplot.plot(ROWS[name].title, by_system, EVENT_SECS, ROWS[name].mark, gaps_ms))
     print("\n".join(table(figures, secs)))
     if any(results and not any(results) for by_system in figures.values() for results in by_system.values()):
         raise SystemExit(f"sync: some players were never heard together; see their logs in {options.out}")
