@@ -3,7 +3,11 @@
 use protox::Compiler;
 use protox::prost_reflect::FileDescriptor;
 
-const JSON: &str = "#[derive(serde::Serialize, serde::Deserialize)] #[serde(default)]";
+// The unit tests compile this crate a second time. They use neither JSON nor gRPC, which are most
+// of the generated code, so their build leaves both out.
+const JSON: &str =
+    "#[cfg_attr(not(test), derive(serde::Serialize, serde::Deserialize), serde(default))]";
+const NOT_IN_UNIT_TESTS: &str = "#[cfg(not(test))]";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=wire");
@@ -24,6 +28,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .codec_path("crate::codec::Lean")
         .build_client(rpc)
         .build_server(rpc)
+        .client_mod_attribute(".", NOT_IN_UNIT_TESTS)
+        .server_mod_attribute(".", NOT_IN_UNIT_TESTS)
         .bytes(".jam.v1.BackupPiece.data")
         .bytes(".jam.v1.FetchChunk.data")
         .bytes(".jam.v1.UploadChunk.data")
