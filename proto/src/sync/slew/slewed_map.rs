@@ -40,13 +40,28 @@ impl SlewedMap {
 
     /// Returns a map that slews from this map's value at `raw_ns` to `target`, and then follows `target`.
     pub fn towards(&self, target: &SharedMap, raw_ns: i64) -> Self {
+        self.slew(target, raw_ns, |distance_ns| {
+            let at_full_slew_ns = (distance_ns as f64 / Self::SLEW_MAX) as i64;
+            at_full_slew_ns.max(Self::SLEW_NS_MIN)
+        })
+    }
+
+    /// As [`Self::towards`], but the map runs at half or at one and a half times its rate until it
+    /// arrives. It never runs backwards, yet anything that measures it must start over.
+    #[doc(hidden)]
+    pub fn quickly_towards(&self, target: &SharedMap, raw_ns: i64) -> Self {
+        self.slew(target, raw_ns, |distance_ns| distance_ns.saturating_mul(2))
+    }
+
+    /// `duration_ns` says how long it takes to remove an offset of a given size.
+    fn slew(&self, target: &SharedMap, raw_ns: i64, duration_ns: fn(i64) -> i64) -> Self {
         let here = self.at(raw_ns);
         let off_ns = target.at(raw_ns).since(here).as_nanos();
         if off_ns == 0 {
             return Self::settled(SharedMap { raw_ns, shared: here, drift: target.drift });
         }
-        let at_full_slew_ns = (off_ns.unsigned_abs() as f64 / Self::SLEW_MAX) as i64;
-        let slew_ns = at_full_slew_ns.max(Self::SLEW_NS_MIN);
+
+        let slew_ns = duration_ns(off_ns.saturating_abs());
         let slew_end_raw_ns = raw_ns.saturating_add(slew_ns);
         let extra = off_ns as f64 / slew_ns as f64;
         let slewing = SharedMap { raw_ns, shared: here, drift: target.drift + extra };
@@ -91,6 +106,22 @@ mod tests {
                 (slewed.at(late).as_nanos() - target.at(late).as_nanos()).abs() <= 5,
                 "{off_ns}"
             );
+        }
+    }
+
+    #[test]
+    fn a_quick_slew_arrives_in_twice_its_distance_and_never_runs_backwards() {
+        for off_ns in [-90_000_000, -1_000_001, 1_000_001, 90_000_000] {
+            let target = map(0, off_ns, 12e-6);
+            let slewed = SlewedMap::settled(map(0, 0, 12e-6)).quickly_towards(&target, SECOND);
+
+            let instants = (0..=100).map(|percent| SECOND + percent * off_ns.abs() / 50);
+            let times: Vec<_> = instants.clone().map(|raw_ns| slewed.at(raw_ns)).collect();
+            assert!(times.is_sorted(), "{off_ns}");
+
+            let end_ns = instants.max().expect("an instant");
+            let left_ns = slewed.at(end_ns).since(target.at(end_ns)).as_nanos();
+            assert!(left_ns.abs() <= 5, "{left_ns} ns of {off_ns} are left");
         }
     }
 
