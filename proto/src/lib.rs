@@ -74,7 +74,7 @@
 #![deny(clippy::disallowed_types, clippy::disallowed_methods)]
 
 pub mod author;
-#[cfg(feature = "rpc")]
+#[cfg(all(feature = "rpc", not(test)))]
 mod codec;
 pub mod command;
 pub mod command_info;

@@ -12,7 +12,8 @@ compile() {
     need_rust
     install "${build_packages[@]:?}"
     note "building ${*:2} (the first time takes some minutes)"
-    cargo build --locked --workspace --profile "$1" "${flags[@]/#--bin=examples\//--example=}" >&2
+    # As in a release.
+    cargo build --locked --workspace --profile "$1" --features jam-client/simd "${flags[@]/#--bin=examples\//--example=}" >&2
 }
 
 # programs [TOOL...]: sets $bin to a folder with jam, jamd and these tools.

@@ -15,7 +15,7 @@ windows_build() {
     # conda-forge has no standard library for this target, so Cargo builds it from source.
     PATH=$rust/bin:$PATH RUSTC_BOOTSTRAP=1 JAM_COMMIT=${JAM_COMMIT:-$(commit)} \
         cargo build -Zbuild-std=std,panic_unwind --target "$target" --profile "$1" --config scripts/cross.d/windows.toml \
-        --target-dir "$cross/windows" --locked --keep-going -p jam-client -p jam-cluster --bin jam --bin jamd >&2 ||
+        --target-dir "$cross/windows" --locked --keep-going -p jam-client -p jam-cluster --features simd --bin jam --bin jamd >&2 ||
         die "the build for Windows failed"
     [ "$1" != dev ] || folder=debug
     # shellcheck disable=SC2034 # For the caller.
