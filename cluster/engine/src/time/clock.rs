@@ -168,8 +168,8 @@ impl NodeClock {
         self.state.load().map.drift()
     }
 
-    /// Returns the raw clock in ns when the map was last stepped rather than slewed. Anything that measures this clock must
-    /// start over when the value changes.
+    /// Returns the raw clock in ns when the map was last stepped or slewed quickly. Anything that
+    /// measures this clock must start over when the value changes.
     pub fn set_raw_ns(&self) -> i64 {
         self.state.load().set_raw_ns
     }

@@ -9,6 +9,8 @@ use super::state::{HOLDOVER_PPB, Role};
 
 /// After this many bursts, the filter's estimate of the drift is better than the drift that the map already has.
 const DRIFT_BURSTS_MIN: u32 = 30;
+/// The smallest offset that is corrected quickly. A gentle slew removes this much in three seconds.
+const QUICK_OFFSET_NS_MIN: i64 = 1_000_000;
 
 /// What a burst of probes showed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,7 +98,14 @@ impl NodeClock {
                 // A drift outside the filter's bound is worse than the filter's own, however few bursts there were.
                 let keep = bursts < DRIFT_BURSTS_MIN && apart_ppb <= estimate.drift_bound_ppb();
                 let (drift, apart_ppb) = if keep { (own, apart_ppb) } else { (target.drift, 0) };
-                state.map = state.map.towards(&SharedMap { drift, ..target }, raw_ns);
+                let target = SharedMap { drift, ..target };
+                if is_clearly_wrong(off_ns, estimate) {
+                    state.map = state.map.quickly_towards(&target, raw_ns);
+                    // Listeners that measure this clock must start over.
+                    state.set_raw_ns = raw_ns;
+                } else {
+                    state.map = state.map.towards(&target, raw_ns);
+                }
                 // The map converges from here on, but the bound includes the whole current offset.
                 state.doubt = learned.plus(Doubt::new(off_ns.abs(), apart_ppb));
             }
@@ -108,4 +117,12 @@ impl NodeClock {
             Some(off_ns)
         })
     }
+}
+
+/// Whether an offset is too large to be the estimate's own error, or to be slewed out gently.
+///
+/// A first burst that met a busy machine may leave the map 20 ms off. A gentle slew would take a
+/// minute for that, in which this node could not take over without a new epoch.
+fn is_clearly_wrong(off_ns: i64, estimate: &Estimate) -> bool {
+    off_ns.abs() > QUICK_OFFSET_NS_MIN.max(estimate.bound_ns().saturating_mul(2))
 }

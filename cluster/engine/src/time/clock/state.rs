@@ -25,7 +25,7 @@ pub const HOLDOVER_PPB: i64 = 5_000;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct State {
     pub map: SlewedMap,
-    /// The raw clock when the map was last stepped rather than slewed, ns. A resumed clock keeps it.
+    /// The raw clock when the map was last stepped or slewed quickly, ns. A resumed clock keeps it.
     pub set_raw_ns: i64,
     /// The committed epoch that the map belongs to. 0 means none, and then the map cannot be continued.
     pub epoch: u64,

@@ -8,6 +8,7 @@ use super::opening::LOST_BOUND_NS;
 use super::state::CONTINUED_BOUND_NS_MAX;
 use super::*;
 
+mod bad_start;
 mod opening;
 
 const SECOND: i64 = 1_000_000_000;
@@ -259,10 +260,10 @@ fn a_new_leader_runs_at_one_rate() {
     let clock = resume(None, "boot", awake(0));
     let mut log = Log::with_epochs(1);
     clock.discipline(&estimate(0), 1, (1, 1), SECOND);
-    clock.discipline(&estimate(3_000_000), 2, (1, 1), SECOND);
+    clock.discipline(&estimate(900_000), 2, (1, 1), SECOND);
     let opened = log.elect(&clock, 2, 2 * SECOND);
-    // The slew stops 2.7 ms short of its target.
-    assert_eq!((opened.epoch, opened.error_bound_ns), (1, 3_080_000 + 8_000));
+    // The slew stops 0.6 ms short of its target.
+    assert_eq!((opened.epoch, opened.error_bound_ns), (1, 980_000 + 8_000));
     let late_ns = |secs: i64| secs * SECOND - clock.at(secs * SECOND).as_nanos();
     assert_eq!(late_ns(2), -300_000);
     assert!((late_ns(60) - late_ns(2)).abs() <= 2);
