@@ -236,8 +236,9 @@ pub(crate) enum PlaylistVerb {
     },
     /// Delete a playlist permanently
     #[command(
-        after_help = "Example:\n  jam playlist delete \"Road trip\"\n\nGive its id or its whole name. jam does not ask for confirmation."
+        after_help = "Example:\n  jam playlist delete \"Road trip\"\n\njam does not ask for confirmation."
     )]
+    #[command(mut_arg("playlist", |arg| arg.help("The playlist: its id, its link or its whole name")))]
     Delete(Words),
 }
 
