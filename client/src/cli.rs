@@ -24,6 +24,7 @@ pub(crate) mod verbs;
 pub(crate) mod volume;
 
 use std::io::{IsTerminal, stdout};
+use std::iter::once;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -207,10 +208,7 @@ pub(crate) fn read<V>(
         volume::VolumeSource::note(&matches);
         channel::note(&matches);
         cache_size::note(&matches, config_file::sets("cache-mb"));
-        let is_room_typed = matches.value_source("default_room") == Some(ValueSource::CommandLine);
-        Options::from_arg_matches(&matches)
-            .and_then(|options| Ok((Options { is_room_typed, ..options }, verb(&matches)?)))
-            .map_err(|error| error.format(&mut command))
+        interpret(&matches, verb).map_err(|error| error.format(&mut command))
     });
     read.map_err(|mut error| {
         // To clap, a variable such as JAM_SERVERS is an argument, so `jam` alone would get no help.
@@ -227,6 +225,26 @@ pub(crate) fn read<V>(
             }
         }
     })
+}
+
+/// Reads these arguments alone, without the environment and the configuration file.
+pub(crate) fn read_arguments(arguments: &[String]) -> Result<(Options, AnyVerb), Failure> {
+    let mut command = command();
+    let words = once("jam").chain(arguments.iter().map(String::as_str));
+    let line = with_plain_offsets(words);
+
+    let matches = command.try_get_matches_from_mut(&line);
+    let read = matches.and_then(|matches| interpret(&matches, AnyVerb::read));
+    read.map_err(|error| Failure::Usage(hints::complaint(&program(None), &error, &command, &line)))
+}
+
+fn interpret<V>(
+    matches: &ArgMatches,
+    verb: fn(&ArgMatches) -> Result<V, clap::Error>,
+) -> Result<(Options, V), clap::Error> {
+    let is_room_typed = matches.value_source("default_room") == Some(ValueSource::CommandLine);
+    let options = Options { is_room_typed, ..Options::from_arg_matches(matches)? };
+    Ok((options, verb(matches)?))
 }
 
 /// Why there is no command to carry out.

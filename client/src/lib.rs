@@ -39,6 +39,7 @@
 //!
 //! | Layer | Job |
 //! | --- | --- |
+//! | `in_process` | Runs commands inside a test |
 //! | `commands` | What each command does |
 //! | `join` | The terminal of `jam join` |
 //! | `cli` | Flags, arguments and the config file |
@@ -50,6 +51,7 @@
 //! | `print` | What `jam` prints: text, JSON, templates and its log |
 //! | `held_file` | Locked files by which running players know of each other |
 //! | `error` | Failures and exit codes |
+//! | `surroundings` | The machine and the standard streams of a command |
 
 pub mod audio;
 pub mod cli;
@@ -57,12 +59,15 @@ mod commands;
 mod compat;
 pub mod error;
 mod held_file;
+#[doc(hidden)]
+pub mod in_process;
 mod join;
 pub mod listener;
 pub mod net;
 mod offline;
 pub mod print;
 pub mod songs;
+mod surroundings;
 
 #[doc(hidden)]
 pub use compat::*;

@@ -14,6 +14,7 @@ use crate::error::Failure;
 use crate::net::connection::{ClusterConnection, Credential, Dialer, Settles, from_loopback};
 use crate::net::met_by_tls::MetByTls;
 use crate::print::text;
+use crate::surroundings::Simulated;
 
 /// So long nobody wonders what a command is waiting for.
 const SILENT_FOR: Duration = Duration::from_millis(800);
@@ -27,7 +28,11 @@ static IS_SPLIT_REPORTED: AtomicBool = AtomicBool::new(false);
 impl Options {
     /// How to open connections.
     pub fn dialer(&self) -> Result<Dialer, Failure> {
-        let world = if self.has_admin_token() { from_loopback::world() } else { World::real() };
+        let world = match Simulated::current() {
+            Some(simulated) => simulated.world.clone(),
+            None if self.has_admin_token() => from_loopback::world(),
+            None => World::real(),
+        };
         let world = self.connect_to.clone().apply_to(world);
         let state_dir = self.state_dir().ok();
         let world = self.tls.apply_to(world, &self.given_servers(), state_dir.as_deref())?;

@@ -16,6 +16,7 @@ use crate::error::Failure;
 use crate::net::connection::nodes::{add_missing, parse_all};
 use crate::net::invite_link::InviteLink;
 use crate::net::login::{Login, Reach, Saved};
+use crate::surroundings;
 
 impl Options {
     /// The same with the login for its servers, if there is one. Without servers, those of the last login count. A login goes before
@@ -36,7 +37,7 @@ impl Options {
         };
         if let Some((path, saved)) = found {
             options.reach_as(saved);
-            options.login = Some(Login::new(&World::real(), path.clone(), saved.clone()));
+            options.login = Some(Login::new(&surroundings::world(), path.clone(), saved.clone()));
         }
         options
     }

@@ -8,7 +8,6 @@ use std::fs::File;
 use jam_proto::plays::BATCH_SPANS_MAX;
 use jam_proto::wire::v1::offline_client::OfflineClient;
 use jam_proto::wire::v1::{LeaseRequest, PlayBatch, ReportedPlay};
-use jam_world::World;
 use serde::{Deserialize, Serialize};
 use tonic::Status;
 
@@ -16,6 +15,7 @@ use super::store::Store;
 use crate::error::Failure;
 use crate::error::call_error::CallError;
 use crate::net::connection::NodeClient;
+use crate::surroundings;
 
 const FILE: &str = "ledger";
 /// Each running player holds a shared lock on this file.
@@ -145,7 +145,7 @@ impl Contact {
 }
 
 pub(crate) fn now_unix() -> i64 {
-    World::real().clock.unix_secs()
+    surroundings::world().clock.unix_secs()
 }
 
 fn failure(status: Status) -> Failure {

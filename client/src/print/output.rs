@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use crate::error::Failure;
 use crate::print::text::count;
+use crate::surroundings::Simulated;
 pub use capture::Capture;
 
 /// Begins a result which says that something needed no change. The full screen then offers no undo.
@@ -59,7 +60,7 @@ impl Output {
         let line = if self.json { object().to_string() } else { text() };
         if let Some(capture) = Capture::current() {
             capture.print(&line);
-        } else if let Err(error) = write_line(io::stdout().lock(), &line) {
+        } else if let Err(error) = write_result(&line) {
             // The first error is the one to tell.
             let _ = UNWRITTEN.set(error);
         }
@@ -85,7 +86,7 @@ impl Output {
         match Capture::current() {
             _ if self.json || self.quiet => {}
             Some(capture) => capture.print(text),
-            None => remark_to(&mut io::stderr().lock(), text),
+            None => write_remark(text),
         }
     }
 
@@ -99,10 +100,27 @@ impl Output {
         // Where nobody reads results, nobody would read this.
         let is_for_stdout = self.json && !matches!(failure, Failure::Unwritten { .. });
         let object = error_json(failure).to_string();
-        if !is_for_stdout || write_line(io::stdout().lock(), &object).is_err() {
+        if !is_for_stdout || write_result(&object).is_err() {
             // Where that can't be written either, the exit code says it.
-            remark_to(&mut io::stderr().lock(), &spoken("jam", &failure.to_string()));
+            write_remark(&spoken("jam", &failure.to_string()));
         }
+    }
+}
+
+fn write_result(line: &str) -> io::Result<()> {
+    match Simulated::current() {
+        Some(simulated) => {
+            simulated.stdout.write_line(line);
+            Ok(())
+        }
+        None => write_line(io::stdout().lock(), line),
+    }
+}
+
+fn write_remark(text: &str) {
+    match Simulated::current() {
+        Some(simulated) => simulated.stderr.write_line(text),
+        None => remark_to(&mut io::stderr().lock(), text),
     }
 }
 

@@ -1,0 +1,55 @@
+//! The machine and the standard streams of the running command.
+//!
+//! They are those of the process, unless a test runs the command through [`crate::in_process`].
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use jam_world::World;
+
+tokio::task_local! {
+    static SIMULATED: Arc<Simulated>;
+}
+
+/// What replaces the process's machine and streams.
+pub(crate) struct Simulated {
+    pub world: World,
+    pub stdout: Buffer,
+    pub stderr: Buffer,
+}
+
+/// The text that was written to a stream.
+#[derive(Default)]
+pub(crate) struct Buffer(Mutex<String>);
+
+impl Simulated {
+    pub fn new(world: World) -> Arc<Self> {
+        Arc::new(Self { world, stdout: Buffer::default(), stderr: Buffer::default() })
+    }
+
+    /// Runs a command in these surroundings. Tasks that it spawns do not inherit them.
+    pub async fn run<T>(self: Arc<Self>, command: impl Future<Output = T>) -> T {
+        SIMULATED.scope(self, command).await
+    }
+
+    /// Those of the calling command, unless it has the real ones.
+    pub fn current() -> Option<Arc<Self>> {
+        SIMULATED.try_with(Arc::clone).ok()
+    }
+}
+
+impl Buffer {
+    pub fn write_line(&self, line: &str) {
+        let mut text = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        text.push_str(line);
+        text.push('\n');
+    }
+
+    pub fn text(&self) -> String {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+/// The machine of the calling command.
+pub(crate) fn world() -> World {
+    Simulated::current().map_or_else(World::real, |simulated| simulated.world.clone())
+}
