@@ -34,6 +34,7 @@ pub mod agreement;
 pub mod all;
 pub mod backups;
 pub(crate) mod copies;
+pub(crate) mod failovers;
 pub mod freshness;
 pub mod hearing;
 pub mod impostors;

@@ -65,6 +65,9 @@ pub struct Sim {
     /// Instead, have a weekly time fall due around a failover or an outage; 12 seeds cover all causes
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages", "live"])]
     schedules: bool,
+    /// Instead, fail the leader just before a song ends, and check that two listeners hear no gap and stay together; 4 seeds cover all cases
+    #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages", "live", "schedules"])]
+    failovers: bool,
     /// How many seeds run at the same time
     #[arg(long, value_name = "N", default_value_t = std::thread::available_parallelism().map_or(1, usize::from))]
     jobs: usize,
@@ -124,6 +127,7 @@ impl Sim {
             (self.outages, Subject::Music),
             (self.live, Subject::LiveSound),
             (self.schedules, Subject::Schedule),
+            (self.failovers, Subject::Failover),
         ];
         if let Some((_, subject)) = subjects.into_iter().find(|(is_chosen, _)| *is_chosen) {
             return super::outages::run(&sweep, subject, self.planted.as_deref(), output);

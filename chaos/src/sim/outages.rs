@@ -3,6 +3,7 @@
 //! The checker sees only what listeners hear: one that was there before, and one that joins afterwards.
 
 mod audience;
+mod failovers;
 mod live;
 mod schedules;
 
@@ -24,7 +25,7 @@ use crate::history::output::Output;
 use crate::history::recorder::HistoryRecorder;
 use crate::history::seed::Stream;
 use crate::promises::outages::Outage;
-use crate::workload::{Orders, WorkloadContext};
+use crate::workload::{Orders, Song, WorkloadContext};
 
 /// For the workload's own deadlines, which this run never reaches.
 const PLAN_MS: u64 = 30 * 86_400_000;
@@ -91,12 +92,23 @@ impl Case {
     }
 }
 
+/// A fault of one node. Any 4 consecutive seeds cover each kind.
+fn fault_of(seed: u64, node: u64) -> FaultKind {
+    match seed % 4 {
+        0 => FaultKind::Kill { nodes: BTreeSet::from([node]) },
+        1 => FaultKind::Power { nodes: BTreeSet::from([node]) },
+        2 => FaultKind::Stop { hosts: BTreeSet::from([node_name(node)]) },
+        _ => FaultKind::CutFromPeers { node },
+    }
+}
+
 /// What the runs check.
 #[derive(Clone, Copy)]
 pub(super) enum Subject {
     Music,
     LiveSound,
     Schedule,
+    Failover,
 }
 
 impl Subject {
@@ -105,6 +117,7 @@ impl Subject {
             Self::Music => "--outages",
             Self::LiveSound => "--live",
             Self::Schedule => "--schedules",
+            Self::Failover => "--failovers",
         }
     }
 
@@ -113,6 +126,7 @@ impl Subject {
             Self::Music => simulate(seed),
             Self::LiveSound => live::simulate(seed),
             Self::Schedule => schedules::simulate(seed),
+            Self::Failover => failovers::simulate(seed),
         }
     }
 }
@@ -212,6 +226,15 @@ struct Scene {
 
 impl Scene {
     fn new(seed: u64, nodes: u64) -> Result<Self> {
+        Self::with_queue(seed, nodes, |_| audience::long_songs())
+    }
+
+    /// The room plays the songs that `queue` returns.
+    fn with_queue(
+        seed: u64,
+        nodes: u64,
+        queue: impl FnOnce(&WorkloadContext) -> Vec<Song>,
+    ) -> Result<Self> {
         let time = Time::new();
         log::start(time.clone());
         let calm = Plan::new(seed, Profile::Calm, 30_000);
@@ -238,7 +261,8 @@ impl Scene {
         let director = Director::new(&recorder, sim_nodes, orders, None);
         director.start_nodes(&mut hosts)?;
         let context = stage::context(&plan, &recorder);
-        hosts.start(OFFICE, audience::fill_room(office.world(), context.clone()))?;
+        let songs = queue(&context);
+        hosts.start(OFFICE, audience::fill_room(office.world(), context.clone(), songs))?;
         let mut scene = Self { hosts, director, nodes, context, time };
         while scene.hosts.is_running(OFFICE) {
             ensure!(scene.hosts.elapsed() < START_TIMEOUT, "the room was not filled");

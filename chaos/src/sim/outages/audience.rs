@@ -30,13 +30,20 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Creates the room, queues its songs and starts them.
-pub(super) async fn fill_room(world: World, context: WorkloadContext) {
+/// The queue in which an [`Ear`] knows its place.
+pub(super) fn long_songs() -> Vec<Song> {
+    let song = |number| {
+        let samples = position_coded(number, SONG_RATE, SONG_SECS);
+        Song::new(wav(&samples, 1, SONG_RATE), SONG_SECS)
+    };
+    (0..SONGS).map(song).collect()
+}
+
+/// Creates the room, queues these songs and starts them.
+pub(super) async fn fill_room(world: World, context: WorkloadContext, songs: Vec<Song>) {
     let mut client = Client::new("host", 1, &world, context.clone());
     let mut commands = vec![Kind::Create(wire::CreateRoom { name: "outage".into() })];
-    for number in 0..SONGS {
-        let samples = position_coded(number, SONG_RATE, SONG_SECS);
-        let song = Song::new(wav(&samples, 1, SONG_RATE), SONG_SECS);
+    for song in songs {
         while !client.upload(&song).await {
             sleep(RETRY_PAUSE).await;
         }

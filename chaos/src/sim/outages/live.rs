@@ -2,7 +2,6 @@
 //!
 //! The nodes and the listeners are the real ones. The sender only speaks the protocol, because the real one reads on threads.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -18,11 +17,11 @@ use jam_world::World;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::transport::Channel;
 
-use super::Scene;
 use super::audience::{Ear, SONGS};
+use super::{Scene, fault_of};
 use crate::history::seed::Stream;
 use crate::promises::live_sound::LiveRun;
-use crate::sim::plan::{Fault, FaultKind, OFFICE, listener_name, node_name};
+use crate::sim::plan::{Fault, OFFICE, listener_name};
 use crate::workload::WorkloadContext;
 
 const NODES: u64 = 3;
@@ -36,16 +35,6 @@ const PUSH_TIMEOUT: Duration = Duration::from_secs(1);
 const SILENCE: [u8; 3] = [0xfc, 0xff, 0xfe];
 /// Who has created the room.
 const DJ: &str = "host";
-
-/// Any 4 consecutive seeds cover each kind of fault.
-fn fault_of(seed: u64, node: u64) -> FaultKind {
-    match seed % 4 {
-        0 => FaultKind::Kill { nodes: BTreeSet::from([node]) },
-        1 => FaultKind::Power { nodes: BTreeSet::from([node]) },
-        2 => FaultKind::Stop { hosts: BTreeSet::from([node_name(node)]) },
-        _ => FaultKind::CutFromPeers { node },
-    }
-}
 
 pub(super) fn simulate(seed: u64) -> Result<String> {
     let mut draws = Stream::new(seed, "live");
