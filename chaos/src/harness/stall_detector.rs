@@ -58,10 +58,20 @@ impl StallDetector {
         let spans = self.thread.join().unwrap_or_default();
         let mut stalls = Stalls::new(spans, monotonic_ns() - self.begun_ns);
         stalls.pauses = self.pauses.join();
-        if stalls.are_too_many() {
-            eprintln!("stalls of the machine cover over half of the run; repeat it on an idle one");
+        if stalls.are_too_many() || stalls.cover_too_much(&stalls.pauses, PAUSE_AFTERMATH_NS) {
+            report_too_busy("stalls of the machine cover over half of the run");
         }
         stalls
+    }
+}
+
+/// Also tells `scripts/test`, which then reports a failure of this run as "too busy to tell".
+fn report_too_busy(reason: &str) {
+    eprintln!("{reason}; repeat it on an idle one");
+    if let Some(path) = std::env::var_os("TOO_BUSY_LOG")
+        && let Err(error) = std::fs::write(&path, format!("{reason}\n"))
+    {
+        eprintln!("can't write {}: {error}", path.display());
     }
 }
 

@@ -29,8 +29,7 @@ const SKEW_P50_MAX_NS: i64 = 1_000_000;
 const SAME_BREAK_NS: i64 = 500_000_000;
 /// From before a card runs dry until the page is in step again.
 const AROUND_UNDERRUN_NS: i64 = 700_000_000;
-/// Underruns that no stall explains: twice what a page has on two overloaded cores, where Chromium suffers shorter pauses than
-/// the detector sees.
+/// Underruns that no stall explains, also where they are not heard, as during a pause.
 const UNDERRUNS_MAX: usize = 8;
 /// While it finds the time, a page may step.
 const SETTLING_NS: i64 = 3_000_000_000;
@@ -143,15 +142,17 @@ fn without_bends(mut heard: Heard) -> Heard {
     heard
 }
 
-/// Whether the machine stood still at an instant, or a card had run dry. Fails if the page has too many underruns, with which it
-/// would excuse itself.
+/// Whether the machine stood still at an instant, or the page was still recovering from that.
+/// An underrun outside the stalls excuses nothing.
 fn excuses(underruns: &[i64], stalls: &Stalls) -> Result<impl Fn(i64) -> bool> {
-    let unexplained = underruns.iter().filter(|at_ns| !stalls.explain(**at_ns)).count();
+    let in_stalls: Vec<_> = underruns.iter().filter(|at_ns| stalls.explain(**at_ns)).collect();
+    let unexplained = underruns.len() - in_stalls.len();
     println!("{} underruns, {unexplained} outside {} stalls", underruns.len(), stalls.count());
     ensure!(unexplained <= UNDERRUNS_MAX, "the page ran dry too often: {underruns:?}");
+
     Ok(move |at_ns: i64| {
-        stalls.explain(at_ns)
-            || underruns.iter().any(|dry| (dry - at_ns).abs() < AROUND_UNDERRUN_NS)
+        let is_near = |dry_ns: &&i64| (**dry_ns - at_ns).abs() < AROUND_UNDERRUN_NS;
+        stalls.explain(at_ns) || in_stalls.iter().any(is_near)
     })
 }
 
@@ -215,7 +216,7 @@ fn judge(
     ensure!(songs == [0, 1, 2], "it played the songs {songs:?}");
 
     let skew = skew_where(page, ann, from_ns, until_ns, |at_ns| !is_excused(at_ns))
-        .context("nothing to compare: the machine stalled or the cards ran dry the whole time")?;
+        .context("nothing to compare: the machine stalled the whole time")?;
     println!("{skew:?}");
     ensure!(skew.p50_ns < SKEW_P50_MAX_NS, "{skew:?}");
     let commands = broken(ann, 0);

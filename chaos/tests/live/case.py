@@ -43,7 +43,7 @@ class LiveCase(unittest.TestCase):
             # With the default, a busy machine has elections of its own, and each gives a station another sender.
             os.environ["JAM_ELECTION_MS"] = "400..700"
             self.stalls = Stalls()
-            self.rig.callback(self.stalls.is_over.set)
+            self.rig.callback(self.stalls.stop)
             try:
                 yield self.rig
             except BaseException:

@@ -6,7 +6,7 @@ import heard
 import numpy as np
 import skew
 from bridged import Rig
-from stalls import Stalls
+from stalls import Stalls, report_too_busy
 
 SEC_NS = 10**9
 # A codec fills a short gap with a faint echo. Over 10 ms the noise has at least a third of its usual level.
@@ -18,18 +18,14 @@ SHIFT_US_MAX = 1000
 UNRECOGNIZED_NS_MAX = 300_000_000
 
 
-class TooDisturbedError(AssertionError):
-    """The machine explains every fault, but leaves too little to check."""
-
-
 class Recording:
     """What one card has played. Instants are nanoseconds of CLOCK_MONOTONIC, and positions are seconds of the noise."""
 
     def __init__(self, rig: Rig, name: str, stalls: Stalls) -> None:
         self.name = name
         self.phases = rig.phases(name)
-        self.runs, underruns = heard.runs(f"{rig.folder}/{name}")
-        self.excuses = stalls.excuses(name, underruns)
+        self.runs, _ = heard.runs(f"{rig.folder}/{name}")
+        self.excuses = stalls.excuses()
 
     def positions(self) -> dict[int, float]:
         return {at: at / 1e9 - us / 1e6 for at, us in sorted(self.phases.items())}
@@ -76,17 +72,18 @@ class Recording:
         return any(begin <= at_ns <= end for begin, end in self.excuses)
 
     def expect_unbroken(self, from_ns: int, to_ns: int) -> None:
-        """Faults are excused where the machine was too busy, but only in up to half of the time."""
+        """Faults are excused where the machine stood still, but only in up to half of the time."""
         faults = self.faults(from_ns, to_ns)
         excused_share = np.mean([self.is_excused(at) for at in range(from_ns, to_ns, skew.STEP_NS)])
         summary = f"{self.name}: {len(faults)} faults in {(to_ns - from_ns) / 1e9:.1f} s"
-        summary += f", {excused_share:.0%} of which is near a stall or an underrun"
+        summary += f", {excused_share:.0%} of which is near a pause of the machine"
         print(summary)
         unexcused = [(at, what) for at, what in faults if not self.is_excused(at)]
         listed = ", ".join(f"{what} at {(at - from_ns) / 1e9:.2f} s" for at, what in unexcused[:10])
         assert not unexcused, f"{summary}: {listed}"
         if faults and excused_share > 0.5:
-            raise TooDisturbedError(f"{summary}; repeat the test on an idle machine")
+            report_too_busy(summary)
+            raise AssertionError(f"{summary}; repeat the test on an idle machine")
 
     def skew_from(self, other: "Recording", from_ns: int, to_ns: int) -> dict[str, float]:
         """Its median, 99th percentile and maximum over quarters of a second."""

@@ -1,50 +1,79 @@
-"""Notes when the machine was too busy to play music, and which faults that explains."""
+"""Notes when the machine itself stood still, and which faults that explains.
+
+The witnesses are processes of real-time priority, one on each processor. So neither Jam's load nor the test's own can
+delay them, and nothing that a player does can excuse it.
+"""
 
 import os
-import threading
+import select
+import subprocess
+import sys
 import time
+from pathlib import Path
 
 # From and to, in nanoseconds of CLOCK_MONOTONIC.
 Span = tuple[int, int]
 
 NAP_SECS = 0.005
-# As in chaos/src/harness/stall_detector.rs.
-STALL_NS = 80_000_000
-# From before a stall until a player is in step again.
-AROUND_STALL_NS = 700_000_000
-# A virtual machine also stops single processors, too briefly for a stall, but for longer than these players' buffers.
+# Above the players' audio threads.
+PRIORITY = 50
+# As in chaos/src/harness/pause_detector.rs: longer than the players' buffers.
 PAUSE_NS = 20_000_000
-AFTER_UNDERRUN_NS = {"page": 700_000_000, "terminal": 400_000_000, "terminal2": 400_000_000}
-# A card notes an underrun when the pause is over.
-BEFORE_UNDERRUN_NS = 200_000_000
-# If a pause stops only Chromium's renderer, the card gets silence and has no underrun.
-AFTER_PAUSE_NS = 200_000_000
+# A card's buffer may have been lost in the pause, and a recording is analysed in steps.
+BEFORE_PAUSE_NS = 200_000_000
+# Until a player is in step again.
+AFTER_PAUSE_NS = 700_000_000
 
 
 class Stalls:
-    """Watches each processor until `is_over` is set."""
+    """Watches each processor until `stop` is called."""
 
     def __init__(self) -> None:
         self.pauses: list[Span] = []
-        self.is_over = threading.Event()
-        for processor in os.sched_getaffinity(0):
-            threading.Thread(target=self.watch, args=[processor], daemon=True).start()
+        self.witnesses = [start_witness(processor) for processor in os.sched_getaffinity(0)]
 
-    def watch(self, processor: int) -> None:
-        os.sched_setaffinity(0, {processor})
-        before_ns = time.monotonic_ns()
-        while not self.is_over.wait(NAP_SECS):
-            now_ns = time.monotonic_ns()
-            if now_ns - before_ns > PAUSE_NS:
-                self.pauses.append((before_ns, now_ns))
-            before_ns = now_ns
+    def stop(self) -> None:
+        for witness in self.witnesses:
+            printed, _ = witness.communicate()
+            for line in printed.splitlines():
+                begin, end = line.split()
+                self.pauses.append((int(begin), int(end)))
 
-    def excuses(self, player: str, underruns: list[int]) -> list[Span]:
-        """When a fault of this player may be the machine's."""
-        stalls = [(begin, end) for begin, end in self.pauses if end - begin > STALL_NS]
-        spans = [(begin - AROUND_STALL_NS, end + AROUND_STALL_NS) for begin, end in stalls]
-        if player in AFTER_UNDERRUN_NS:
-            spans += [(at - BEFORE_UNDERRUN_NS, at + AFTER_UNDERRUN_NS[player]) for at in underruns]
-        if player == "page":
-            spans += [(begin, end + AFTER_PAUSE_NS) for begin, end in self.pauses]
-        return spans
+    def excuses(self) -> list[Span]:
+        """When a fault of a player may be the machine's."""
+        return [(begin - BEFORE_PAUSE_NS, end + AFTER_PAUSE_NS) for begin, end in self.pauses]
+
+
+def start_witness(processor: int) -> subprocess.Popen[str]:
+    command = [sys.executable, "-B", __file__, str(processor)]
+    return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+
+def report_too_busy(reason: str) -> None:
+    """Tells scripts/test, which then reports the failure of this test as "too busy to tell"."""
+    if path := os.environ.get("TOO_BUSY_LOG"):
+        Path(path).write_text(f"{reason}\n")
+
+
+def watch(processor: int) -> list[Span]:
+    """Until standard input ends."""
+    os.sched_setaffinity(0, {processor})
+    try:
+        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(PRIORITY))
+    except PermissionError:
+        print("without real-time priority, no pause of the machine excuses a fault", file=sys.stderr)
+        return []
+
+    pauses = []
+    before_ns = time.monotonic_ns()
+    while not select.select([sys.stdin], [], [], NAP_SECS)[0]:
+        now_ns = time.monotonic_ns()
+        if now_ns - before_ns > PAUSE_NS:
+            pauses.append((before_ns, now_ns))
+        before_ns = now_ns
+    return pauses
+
+
+if __name__ == "__main__":
+    for pause in watch(int(sys.argv[1])):
+        print(*pause)

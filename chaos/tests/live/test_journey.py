@@ -11,7 +11,7 @@ from case import LiveCase
 from page import Page
 from piped import FFMPEG, Pipe
 from players import wait_for
-from recording import SEC_NS, Recording, TooDisturbedError
+from recording import SEC_NS, Recording
 
 # Positions in the noise, in seconds.
 PIPE_END = 8
@@ -19,20 +19,10 @@ SONG_START = 10
 NOISE_END = 30
 # Fades, and what jam-ear needs to find its place.
 EDGE_SECS = 0.4
-# A recording that the machine has spoiled shows nothing either way. Any other failure is final.
-REPEATS_MAX = 2
 
 
 class Journey(LiveCase):
     def test_a_pipe_is_heard_whole_and_the_song_goes_on_where_it_was(self) -> None:
-        for _ in range(REPEATS_MAX):
-            try:
-                return self.interrupt_a_song()
-            except TooDisturbedError as error:
-                print(error)
-        return self.interrupt_a_song()
-
-    def interrupt_a_song(self) -> None:
         with self.running(1, NOISE_END) as rig:
             page = Page(rig)
             song = f"{rig.folder}/Tide.wav"

@@ -13,10 +13,10 @@ use crate::stage::{Stage, expect_unbroken, worst_skew};
 
 /// A wrong reading of the timestamps shifts a card by a good part of its step. Tighter figures are measured, not tested.
 const SKEW_MAX_NS: i64 = 1_000_000;
-/// A virtual machine sometimes stops even real-time threads for longer than a card's buffer, but too briefly for the stall
-/// detector. A card may restart this often, counting the change to a larger buffer. A buffer that is too small does so far more.
+/// A card may restart this often outside stalls, as when it changes to a larger buffer. That must
+/// not be heard. A buffer that is too small restarts far more often.
 const RESTARTS_MAX: usize = 3;
-/// The faults of an underrun are this close to the card's restart.
+/// The faults of an underrun in a stall are this close to the card's restart.
 const RESTART_NS: u64 = 400_000_000;
 
 pub fn steps(ms: u32, delay_runs_on: bool) -> Steps {
@@ -47,10 +47,12 @@ pub fn hear_all(
     let hear = |user: &String| {
         let heard = stage.hear(stage.card(0)?.recording(&stage.path(user))?);
         let restarts = Card::underruns(&stage.path(user))?;
-        let unexplained = restarts.iter().filter(|at| !stalls.explain(**at)).count();
+        let in_stalls: Vec<_> = restarts.iter().filter(|at| stalls.explain(**at)).collect();
+        let unexplained = restarts.len() - in_stalls.len();
         ensure!(unexplained <= RESTARTS_MAX, "{user} restarted {unexplained} times");
+
         let excused =
-            |at| stalls.explain(at) || restarts.iter().any(|one| one.abs_diff(at) < RESTART_NS);
+            |at| stalls.explain(at) || in_stalls.iter().any(|one| one.abs_diff(at) < RESTART_NS);
         expect_unbroken(user, &heard, secs, excused).map(|()| heard)
     };
     users.iter().map(hear).collect()
