@@ -86,7 +86,7 @@ const PATTERNS = [
   (x, y) => Math.exp(-70 * (Math.hypot(x - 0.5, y - 0.5) - 0.28) ** 2) * (1 - 0.7 * y),
 ];
 
-function writeCover(path, n) {
+export function writeCover(path, n) {
   const palette = Array.from({ length: 256 }, (_, shade) => {
     const [hue, light] = [250 + n * 137 + shade * 0.5, 0.11 + shade / 365];
     return [0, 120, 240].map(
