@@ -1,4 +1,5 @@
-//! `scripts/cluster`, as people and other scripts use it, and what the README begins with.
+//! `scripts/cluster`, as people and other scripts use it, and the commands that the README and
+//! the walkthrough print.
 
 use std::fs;
 use std::net::TcpListener;
@@ -183,41 +184,67 @@ fn a_roll_restarts_every_node_and_no_command_is_refused_or_lost() {
     );
 }
 
-/// The commands below a heading of the README, as they stand there.
-fn commands(heading: &str) -> String {
-    let readme = include_str!("../../../README.md");
-    let (_, below) = readme.split_once(heading).expect("the heading is there");
+/// The first block of commands below a heading of a page, as it stands there.
+fn commands(page: &str, heading: &str) -> String {
+    let text = fs::read_to_string(top().join(page)).expect("the page is there");
+    let (_, below) = text.split_once(heading).expect("the heading is there");
     let (_, commands) = below.split_once("```sh\n").expect("commands follow");
     commands.split_once("```").expect("they end").0.to_owned()
 }
 
-#[test]
-fn the_walk_of_the_readme_works_as_it_stands() {
-    let place = Place::new();
-    let mut walk = commands("## A walk");
-    // But for what would get into the way of others on this machine.
+/// Runs commands of the manual with the tests' programs, and with the folder and ports of `place`.
+/// All of them must succeed. Returns what they printed.
+fn run_commands(place: &Place, commands: &str) -> String {
     let up = format!("scripts/cluster up --base-port {}", place.base_port);
-    walk = walk.replace("scripts/cluster up", &up);
+    let mut script = commands.replace("scripts/cluster up", &up);
     for node in 1..=3 {
         let own = format!("127.0.0.1:{}", place.base_port + node);
-        walk = walk.replace(&format!("127.0.0.1:{}", 7700 + node), &own);
+        script = script.replace(&format!("127.0.0.1:{}", 7700 + node), &own);
     }
-    walk = walk.replace("$PWD/target/debug", bin().to_str().expect("UTF-8"));
-    let like_place = place.command(&[]);
+    script = script.replace("$PWD/target/debug", "target/debug");
+    script = script.replace("target/debug", bin().to_str().expect("UTF-8"));
+
     let mut shell = Command::new("bash");
-    shell.args(["-e", "-o", "pipefail", "-c", &walk]).stdin(Stdio::null());
-    shell.envs(like_place.get_envs().filter_map(|(name, value)| Some((name, value?))));
-    shell.env("JAM_CLUSTER_DIR", place.folder.path().join("cluster"));
-    shell
-        .env("HOME", place.folder.path())
-        .env_remove("XDG_STATE_HOME")
-        .env_remove("XDG_CACHE_HOME");
+    shell.args(["-e", "-o", "pipefail", "-c", &script]).stdin(Stdio::null());
+    shell.env("JAM_BIN", bin()).env("JAM_CLUSTER_DIR", place.folder.path().join("cluster"));
+    shell.env("HOME", place.folder.path());
+    shell.env_remove("XDG_STATE_HOME").env_remove("XDG_CACHE_HOME");
     let output = shell.current_dir(top()).output().expect("bash runs");
-    let (said, told) = (stdout(&output), stderr(&output));
-    assert!(output.status.success(), "{said}\n{told}");
-    assert!(said.contains("0 underruns, 0 jumps, no silence"), "{said}\n{told}");
-    assert!(said.contains("resumed at 0:0"), "{said}\n{told}");
+
+    let printed = stdout(&output) + &stderr(&output);
+    assert!(output.status.success(), "{printed}");
+    printed
+}
+
+#[test]
+fn the_walk_of_the_manual_works_as_it_stands() {
+    let place = Place::new();
+    let printed = run_commands(&place, &commands("docs/start/cluster.md", "## A walkthrough"));
+    assert!(printed.contains("0 underruns, 0 jumps, no silence"), "{printed}");
+    assert!(printed.contains("resumed at 0:0"), "{printed}");
     assert_eq!(place.nodes(), Vec::<u32>::new(), "all of them were stopped");
+}
+
+#[test]
+fn the_cluster_and_the_client_of_the_readme_work_as_they_stand() {
+    let place = Place::new();
+    let cluster = commands("README.md", "### A three-node cluster");
+    // The test has no sound card, and nobody to press q.
+    let join = "jam join --output virtual --headless --for 2s";
+    let client = commands("README.md", "### The terminal client").replace("jam join", join);
+
+    let printed = run_commands(&place, &(cluster + &client));
+    assert!(printed.contains("underruns"), "the listener reports when it leaves: {printed}");
+    assert_eq!(place.nodes(), Vec::<u32>::new(), "all of them were stopped");
+}
+
+#[test]
+fn the_chaos_runner_accepts_the_commands_of_the_readme() {
+    let chaos = commands("README.md", "### The chaos runner");
+    let (_, after_build) = chaos.split_once('\n').expect("the first line builds");
+    // A real run depends on the machine's speed, so this one only prints its schedule.
+    let printed = run_commands(&Place::new(), &format!("export JAM_DRY=1\n{after_build}"));
+    assert!(printed.contains("The leader is killed again and again"), "{printed}");
 }
 
 #[test]
