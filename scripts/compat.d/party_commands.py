@@ -21,20 +21,20 @@ ADDRESS = "192.0.2.1"
 DATA_FOLDERS = {"ann": Path("ann/.local/share/jam/host"), "bob": Path("bob/.local/share/jam/joined")}
 
 
-def start(user: str, words: str, stdout: int) -> subprocess.Popen[bytes]:
+def start(user: str, words: str, stdout: int, stdin: int = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
     # Without a PATH, `jam host` finds no tool that would keep the machine awake.
     environment = {"HOME": str(ROOT / user), "USER": user, "PATH": "/nonexistent", "JAM_RENDITIONS": "none"}
     command = [str(shutil.which("jam")), "--json", "--deadline=60", *shlex.split(words)]
-    return subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=stdout)
+    return subprocess.Popen(command, env=environment, stdin=stdin, stdout=stdout)
 
 
-def jam(user: str, words: str) -> list[Json]:
-    return [json.loads(line) for line in run(user, words).splitlines()]
+def jam(user: str, words: str, typed: str = "") -> list[Json]:
+    return [json.loads(line) for line in run(user, words, typed).splitlines()]
 
 
-def run(user: str, words: str) -> str:
-    process = start(user, words, subprocess.PIPE)
-    printed = process.communicate()[0].decode()
+def run(user: str, words: str, typed: str = "") -> str:
+    process = start(user, words, stdout=subprocess.PIPE, stdin=subprocess.PIPE)
+    printed = process.communicate(typed.encode())[0].decode()
     if process.returncode:
         sys.exit(f"compat: jam {words}: {printed}")
     return printed
@@ -50,6 +50,11 @@ def host(user: str, words: str) -> Iterator[Json]:
             yield next(json.loads(line) for line in printed().splitlines() if '"link"' in line)
         finally:
             process.send_signal(signal.SIGTERM)
+
+
+def admit_guest(room: str, guest: str) -> None:
+    link = jam("ann", f"invite {room}")[-1]["link"]
+    jam(guest, f"join '{link}' --output=none --headless --for=1")
 
 
 def browser(user: str) -> Browser:

@@ -17,10 +17,12 @@ from functools import partial
 from http.server import HTTPServer, SimpleHTTPRequestHandler
 from pathlib import Path
 
+import house_data
 from cargo_build import Json
-from party_commands import ADDRESS, ROOT, browser, host, jam, run, write_silence
+from party_commands import ADDRESS, ROOT, admit_guest, browser, host, jam, run, write_silence
 from stored_data import wait_for
 
+RANDOM = Path("/proc/sys/kernel/random")
 FEED_PORT = 8000
 # A queue holds about 30 minutes, or six of these songs. The rest of a list is stored as a cursor.
 SONG_SECS = 300
@@ -45,6 +47,9 @@ QUERIES = {
 def record(programs: Path, folder: Path) -> None:
     with tempfile.TemporaryDirectory() as root:
         setup = f"mount --bind {shlex.quote(root)} {ROOT}; hostname laptop"
+        # Shared time runs on within one boot, and would end the sleep timers. With a boot id of
+        # its own, the data looks the same on the recording machine as on any other.
+        setup += f"; cat {RANDOM}/uuid >{ROOT}/boot_id; mount --bind {ROOT}/boot_id {RANDOM}/boot_id"
         setup += f'; ip link set lo up; ip address add {ADDRESS} dev lo; exec "$@"'
         command = ["unshare", "--map-root-user", "--net", "--mount", "--uts", "sh", "-ec", setup, "-"]
         path = {"PATH": f"{programs}:{os.environ['PATH']}:/usr/sbin"}
@@ -56,7 +61,8 @@ def write_music() -> None:
     for index, (album, artist, title, track) in enumerate(songs):
         # Songs with the same audio would be one song.
         path, secs = Path("ann/Music", album, f"{title}.flac"), SONG_SECS + index
-        write_silence(path, secs, title=title, artist=artist, album=album, track=track)
+        write_silence(path, secs, title=title, artist=artist, album=album, track=track, bpm=100 + track)
+    Path("ann/Music/Long Night/artist.nfo").write_text("<artist><biography>Up all night</biography></artist>")
 
 
 def collect() -> None:
@@ -83,8 +89,7 @@ def request_songs() -> str:
     """Leaves a guest's album with an upvote among the requests, and an invitation in an inbox."""
     room = jam("ann", "create Requests")[-1]["room"]
     jam("ann", f"room {room} guests-search on")
-    link = jam("ann", f"invite {room}")[-1]["link"]
-    jam("sam", f"join '{link}' --output=none --headless --for=1")
+    admit_guest(room, "sam")
     jam("ann", f"add {room} --find 'Dawn 01'")
     jam("sam", "add --find 'Long Night'")
     jam("ann", f"add {room} --find 'Dawn 02'")
@@ -141,7 +146,7 @@ def play_half(room: str, songs: list[Json], is_shuffled: bool) -> Json:
     return {"room": room, "is_shuffled": is_shuffled, "left": left}
 
 
-def populate(party: str) -> Json:
+def populate(party: str, house: house_data.House) -> Json:
     """Leaves a snapshot with log entries after it."""
     collect()
     password = jam("ann", "app-password create phone")[-1]["password"]
@@ -154,7 +159,9 @@ def populate(party: str) -> Json:
     hear_podcast()
     album = jam("ann", "create Album")[-1]["room"]
     jam("ann", f"add {album} --find 'Long Night'")
+    house.store_before_snapshot(password)
     jam("ann", "cluster snapshot")
+    house.store_after_snapshot(password)
     lists.append(play_half(album, jam("ann", "songs --album 'Long Night'"), is_shuffled=False))
     playlist = jam("ann", "create Playlist")[-1]["room"]
     jam("ann", f"playlist play Everything {playlist} --shuffle")
@@ -171,7 +178,7 @@ def populate(party: str) -> Json:
         it["queued"] = [entry["title"] for entry in status["queue"]]
     jam("ann", "cluster backup backup.jam --songs")
     facts = {"app_password": password, "plays": jam("ann", "recent"), "lists": lists, "answers": answers}
-    return {**facts, "daily": daily_facts(party, requests)}
+    return {**facts, "daily": daily_facts(party, requests), "house": house.facts()}
 
 
 def daily_facts(party: str, requests: str) -> Json:
@@ -190,11 +197,13 @@ def daily_facts(party: str, requests: str) -> Json:
 def main(folder: Path) -> None:
     os.chdir(ROOT)
     write_music()
-    with host("ann", f"ann/Music --listen={ADDRESS}:7700 --output=virtual --stream") as ann:
+    founder = f"ann/Music --listen={ADDRESS}:7700 --output=virtual --stream {house_data.REMEMBERED_BY_ANN}"
+    with house_data.house() as house, host("ann", founder) as ann:
         wait_for("the daily backup", lambda: any(Path("ann/.local/share/jam/host/backups").glob("000001-*.jam")))
         token = jam("ann", "cluster invite")[-1]["token"]
-        with host("bob", f"--join={token} --listen={ADDRESS}:7710 --output=none") as bob:
-            facts = populate(ann["room"])
+        friend = f"--join={token} --listen={ADDRESS}:7710 --output=none {house_data.REMEMBERED_BY_BOTH}"
+        with host("bob", friend) as bob:
+            facts = populate(ann["room"], house)
     # This play stays on the device, unreported.
     jam("ann", "listen --offline 'Night 07' --output=virtual --for=40")
     facts |= {"token": token, "links": {"ann": ann["link"], "bob": bob["link"]}, "recorded_unix": int(time.time())}
