@@ -18,27 +18,23 @@ use crate::jam::Ran;
 use crate::ports::free_ports;
 
 const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/releases");
+const OLDER: [&str; 4] = ["d1efb77", "3465e7e", "2e14079f", "dfd377b9"];
+const NEWEST: &str = "328c39aa";
 /// The node's address in the stored data. `--connect-to` maps it to a free port.
 const ADDRESS: &str = "jam.invalid:7701";
-/// These fields must exist, but a restart or a rewording changes their values.
-const VOLATILE: [&str; 5] = ["epoch", "leader", "shared_time_ns", "silent_because", "term"];
+/// These fields must exist, but a restart, a rewording or another hash changes their values.
+const VOLATILE: [&str; 6] =
+    ["digest", "epoch", "leader", "shared_time_ns", "silent_because", "term"];
 
 #[tokio::test]
-async fn data_folders_and_client_state_open_whole() {
-    for name in releases() {
-        let mut release = Release::unpack(&name);
-        release.start("127.0.0.1", &[]).await;
-        release.assert_answers(&[]);
-        release.wait_for_level(FeatureLevel::CURRENT, &[]).await;
-        // The log now has entries of both releases.
-        release.start("127.0.0.1", &[]).await;
-        release.assert_answers(&[]);
-        release.assert_songs().await;
-        release.assert_linked_login();
+async fn the_newest_data_folder_and_client_state_open_whole() {
+    assert_opens_whole(NEWEST).await;
+}
 
-        let (session, number) = release.session();
-        release.done("ann", &["create", "After the upgrade"]);
-        assert_eq!(release.session(), (session, number + 1), "{name}: the session continues");
+#[tokio::test]
+async fn older_data_folders_and_client_state_open_whole() {
+    for name in releases().iter().filter(|name| *name != NEWEST) {
+        assert_opens_whole(name).await;
     }
 }
 
@@ -63,13 +59,28 @@ async fn backups_restore_whole() {
     }
 }
 
+async fn assert_opens_whole(name: &str) {
+    let mut release = Release::unpack(name);
+    release.start("127.0.0.1", &[]).await;
+    release.assert_answers(&[]);
+    release.wait_for_level(FeatureLevel::CURRENT, &[]).await;
+
+    // The log now has entries of both releases.
+    release.start("127.0.0.1", &[]).await;
+    release.assert_answers(&[]);
+    release.assert_songs().await;
+    release.assert_linked_login();
+
+    let (session, number) = release.session();
+    release.done("ann", &["create", "After the upgrade"]);
+    assert_eq!(release.session(), (session, number + 1), "{name}: the session continues");
+}
+
 fn releases() -> BTreeSet<String> {
     let name = |path: PathBuf| path.file_name().expect("a name").display().to_string();
     let names: BTreeSet<_> = files(Path::new(RELEASES)).map(name).collect();
-    assert!(
-        ["d1efb77", "3465e7e", "2e14079f", "dfd377b9"].iter().all(|it| names.contains(*it)),
-        "{names:?}"
-    );
+    let listed: BTreeSet<_> = OLDER.into_iter().chain([NEWEST]).map(str::to_owned).collect();
+    assert_eq!(names, listed, "each recorded release must be in `OLDER` or be `NEWEST`");
     names
 }
 

@@ -1,5 +1,7 @@
 //! A release's `jam host` party, as `scripts/compat.d/party_data.py` left it: Ann hosts, and Bob's machine has joined.
 
+mod house;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
@@ -10,7 +12,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Answer, RELEASES, includes, releases};
+use super::{Answer, NEWEST, RELEASES, includes, releases};
 use crate::cluster::wait;
 use crate::hosting::host::{last_line, text};
 use crate::jam::Running;
@@ -20,6 +22,7 @@ use crate::manual::lan::Lan;
 const MACHINE: usize = 1;
 const ANN: &str = "192.0.2.1:7700";
 const BOB: &str = "192.0.2.1:7710";
+const RESTORED: &str = "127.0.0.1:7701";
 
 #[tokio::test]
 async fn a_hosted_party_resumes_whole() {
@@ -55,14 +58,14 @@ async fn the_backup_of_a_party_restores_whole() {
     for mut party in parties() {
         party.jam("ann", "cluster restore backup.jam --data=restored");
         // This node has no music folder, so the songs can only come from the backup.
-        let jamd = "jamd --id=1 --data=restored --listen=127.0.0.1:7701 --peers=1=127.0.0.1:7701";
-        let _node = party.spawn("ann", jamd);
-        let ready = "curl -f http://127.0.0.1:7701/readyz";
-        wait("a ready node", async || (party.lan.run(MACHINE, ready).code == 0).then_some(()))
+        let jamd = format!("jamd --id=1 --data=restored --listen={RESTORED} --peers=1={RESTORED}");
+        let _node = party.spawn("ann", &jamd);
+        let ready = format!("curl -f http://{RESTORED}/readyz");
+        wait("a ready node", async || (party.lan.run(MACHINE, &ready).code == 0).then_some(()))
             .await;
         for (user, folder) in [("ann", "host"), ("bob", "joined")] {
             let password = format!("--password-file={user}/.local/share/jam/{folder}/password");
-            let login = format!("login {user} {password} --servers=127.0.0.1:7701");
+            let login = format!("login {user} {password} --servers={RESTORED}");
             // Earlier releases did not record that an account came with a machine.
             if user == "bob" && party.facts.daily.is_some() {
                 party.reset_locked_account(&login, &password);
@@ -74,6 +77,7 @@ async fn the_backup_of_a_party_restores_whole() {
         party.assert_state_except(&["app-password list", "people"]);
         party.assert_restored_accounts();
         party.assert_restored_requests();
+        house::assert_restored(&party).await;
         for list in &party.facts.lists {
             party.assert_plays_to_the_end(list).await;
         }
@@ -122,6 +126,8 @@ struct Facts {
     lists: Vec<List>,
     answers: Vec<Answer>,
     daily: Option<Daily>,
+    /// From feature level 18 on.
+    house: Option<house::Facts>,
 }
 
 /// What releases from feature level 13 on have stored besides.
@@ -162,6 +168,7 @@ impl Party {
         let lan = Lan::new();
         let facts = fs::read(format!("{RELEASES}/{name}/party.json")).expect("a file");
         let facts: Facts = serde_json::from_slice(&facts).expect("facts");
+        assert!(name != NEWEST || facts.house.is_some(), "{name} has no house to check");
         let archive = format!("{RELEASES}/{name}/party.tar.xz");
         fs::copy(archive, lan.folder.path().join("party.tar.xz")).expect("a copy");
         // libfaketime leaves files in /dev/shm when a process is killed.
@@ -194,6 +201,10 @@ impl Party {
 
     fn last(&self, user: &str, words: &str) -> Value {
         self.jam(user, words).pop().expect("a line")
+    }
+
+    fn export(&self, user: &str) -> Value {
+        self.lan.done(MACHINE, &self.script(user, "jam me export")).parse().expect("an export")
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -230,11 +241,9 @@ impl Party {
     }
 
     fn assert_state_except(&self, skipped: &[&str]) {
-        for Answer { user, words, lines } in &self.facts.answers {
-            let words = words.join(" ");
-            if !skipped.contains(&words.as_str()) {
-                let now = self.jam(user, &words).into();
-                assert!(includes(&now, lines), "{user}: jam {words}\nwas {lines}\nis  {now}");
+        for answer in &self.facts.answers {
+            if !skipped.contains(&answer.words.join(" ").as_str()) {
+                self.assert_answer(answer);
             }
         }
         for List { room, status, rules, .. } in &self.facts.lists {
@@ -249,11 +258,16 @@ impl Party {
         }
     }
 
+    fn assert_answer(&self, Answer { user, words, lines }: &Answer) {
+        let words = words.join(" ");
+        let now = self.jam(user, &words).into();
+        assert!(includes(&now, lines), "{user}: jam {words}\nwas {lines}\nis  {now}");
+    }
+
     async fn assert_daily_state(&self) {
         let Some(daily) = &self.facts.daily else { return };
         for (user, then) in &daily.exports {
-            let export = self.lan.done(MACHINE, &self.script(user, "jam me export"));
-            let now: Value = export.parse().expect("an export");
+            let now = self.export(user);
             assert!(includes(&now, then), "{user}'s export\nwas {then}\nis  {now}");
         }
         let requests = self.jam("ann", &format!("queue {} --all", daily.requests_room)).into();
