@@ -23,7 +23,6 @@ mod tls;
 pub(crate) mod verbs;
 pub(crate) mod volume;
 
-use std::io::{IsTerminal, stdout};
 use std::iter::once;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -84,6 +83,7 @@ use crate::audio::Trims;
 use crate::error::Failure;
 use crate::net::login::Login;
 use crate::print::output::Output;
+use crate::surroundings;
 
 /// Listen to the same music at the same instant, on servers you own.
 #[derive(Parser, Debug)]
@@ -317,7 +317,7 @@ impl Options {
 
     /// Only a person at a terminal sees what a guess has found.
     pub(crate) fn may_guess(&self) -> bool {
-        !self.json && stdout().is_terminal()
+        !self.json && surroundings::is_stdout_terminal()
     }
 
     /// Where results go.

@@ -20,7 +20,13 @@ pub struct Invocation(Arc<Simulated>);
 impl Invocation {
     /// On this machine.
     pub fn on(world: World) -> Self {
-        Self(Simulated::new(world))
+        Self(Simulated::new(world, false))
+    }
+
+    /// The same for a person who reads the output at a terminal, so that `jam` may guess what words
+    /// mean. It asks no questions, and has no full screen.
+    pub fn at_terminal(world: World) -> Self {
+        Self(Simulated::new(world, true))
     }
 
     /// Runs `jam` with these arguments, and returns its exit code.

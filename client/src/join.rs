@@ -47,6 +47,7 @@ use crate::offline::source::Downloaded;
 use crate::print::output::Output;
 use crate::print::text;
 use crate::songs::disk::{CacheLimit, DiskCache};
+use crate::surroundings::is_simulated;
 pub use controls::{Commands, Edit, Pressed, Seen, Submit};
 pub(crate) use device::Identity;
 use device::{Device, Move};
@@ -298,7 +299,8 @@ impl Session<'_> {
         let mut listener =
             Listener::start_with_output(config, cluster.directory(), waits_for_output)?;
         listener.player().set_channel(channel);
-        if self.identity.claims_output {
+        // A claim has a real thread, for which simulated time would not wait.
+        if self.identity.claims_output && !is_simulated() {
             let state_dir = self.options.state_dir()?;
             listener.claim =
                 OutputClaim::start(&state_dir, &self.spec, &room, listener.player(), is_returning);
@@ -392,6 +394,7 @@ fn player_config(output: OutputSpec, args: &JoinArgs, trims: Trims) -> PlayerCon
         trims,
         trace: args.trace.clone(),
         sink: None,
-        urgent: true,
+        // In a test, the player shares its thread with everything else.
+        urgent: !is_simulated(),
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! They are those of the process, unless a test runs the command through [`crate::in_process`].
 
+use std::io::{self, IsTerminal};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use jam_world::World;
@@ -13,6 +14,8 @@ tokio::task_local! {
 /// What replaces the process's machine and streams.
 pub(crate) struct Simulated {
     pub world: World,
+    /// Whether standard output counts as a terminal. Standard input never does.
+    has_terminal: bool,
     pub stdout: Buffer,
     pub stderr: Buffer,
 }
@@ -22,8 +25,8 @@ pub(crate) struct Simulated {
 pub(crate) struct Buffer(Mutex<String>);
 
 impl Simulated {
-    pub fn new(world: World) -> Arc<Self> {
-        Arc::new(Self { world, stdout: Buffer::default(), stderr: Buffer::default() })
+    pub fn new(world: World, has_terminal: bool) -> Arc<Self> {
+        Arc::new(Self { world, has_terminal, stdout: Buffer::default(), stderr: Buffer::default() })
     }
 
     /// Runs a command in these surroundings. Tasks that it spawns do not inherit them.
@@ -46,6 +49,22 @@ impl Buffer {
 
     pub fn text(&self) -> String {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+/// Whether a test runs the calling command.
+pub(crate) fn is_simulated() -> bool {
+    Simulated::current().is_some()
+}
+
+pub(crate) fn is_stdin_terminal() -> bool {
+    !is_simulated() && io::stdin().is_terminal()
+}
+
+pub(crate) fn is_stdout_terminal() -> bool {
+    match Simulated::current() {
+        Some(simulated) => simulated.has_terminal,
+        None => io::stdout().is_terminal(),
     }
 }
 

@@ -1,10 +1,11 @@
 //! What a person is asked for. A password never stands on the command line, where other users would see it.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, IsTerminal, Read, stdin};
+use std::io::{self, BufRead, BufReader, Read, stdin};
 
 use crate::cli::{DeviceArgs, Options};
 use crate::error::Failure;
+use crate::surroundings::is_stdin_terminal;
 
 /// More than two passwords may have.
 const BYTES_MAX: u64 = 3000;
@@ -23,7 +24,7 @@ impl Passwords {
             Some(path) => Box::new(File::open(path).map_err(|error| {
                 Failure::local(format!("can't read the password file {}", path.display()), error)
             })?),
-            None if stdin().is_terminal() => {
+            None if is_stdin_terminal() => {
                 return Ok(Self::Terminal(options.servers()?[0].host().to_owned()));
             }
             None => Box::new(stdin()),
@@ -60,7 +61,7 @@ impl Passwords {
 
 /// Asks a person at a terminal before what can't be undone.
 pub(super) fn confirm(question: &str, is_sure: bool) -> Result<(), Failure> {
-    if is_sure || !stdin().is_terminal() {
+    if is_sure || !is_stdin_terminal() {
         return Ok(());
     }
     eprint!("{question} This can't be undone. [y/N] ");

@@ -7,7 +7,7 @@
 mod frames;
 mod paint;
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -20,6 +20,7 @@ use serde_json::json;
 
 use crate::print::output::Output;
 use crate::print::text;
+use crate::surroundings::{Simulated, is_stdin_terminal, is_stdout_terminal};
 pub(super) use frames::Frame;
 use paint::{Paint, Painter};
 
@@ -49,6 +50,8 @@ enum Place {
     Full(Terminal<Frame>),
     /// Anything else that takes lines.
     Lines(LogLines),
+    /// The output that a test reads.
+    Simulated(Arc<Simulated>),
     /// Nothing is written any more.
     Closed,
 }
@@ -66,7 +69,9 @@ impl Screen {
 
     fn begin(output: Output, may_be_live: bool, is_full: bool) -> Self {
         let mut screen = Self { output, may_be_live, is_full, place: Place::Closed };
-        if !screen.come_alive() {
+        if let Some(simulated) = Simulated::current() {
+            screen.place = Place::Simulated(simulated);
+        } else if !screen.come_alive() {
             screen.place = Place::Lines(lines(output));
         }
         screen
@@ -123,6 +128,7 @@ impl Screen {
                 lost.fetch_add(usize::from(!is_taken), Ordering::Relaxed);
             }
             Place::Lines(lines) => lines.say(&line),
+            Place::Simulated(simulated) => simulated.stdout.write_line(&line),
             Place::Full(_) | Place::Closed => {}
         }
     }
@@ -147,7 +153,7 @@ impl Screen {
 }
 
 fn is_for_terminal(output: Output) -> bool {
-    !output.is_json() && io::stdin().is_terminal() && io::stdout().is_terminal()
+    !output.is_json() && is_stdin_terminal() && is_stdout_terminal()
 }
 
 /// Whether there is a terminal that tells its size, and whose cursor can go anywhere.
