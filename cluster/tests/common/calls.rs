@@ -2,16 +2,22 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
+use futures_util::stream;
 use jam_proto::command::{Command as Edit, Reply, RoomCommand};
-use jam_proto::ids::{RoomCode, SessionId};
+use jam_proto::ids::{RoomCode, SessionId, TrackId};
 use jam_proto::level::FeatureLevel;
+use jam_proto::limits::CHUNK_BYTES_MAX;
 use jam_proto::wire::v1::cluster_client::ClusterClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
+use jam_proto::wire::v1::songs_client::SongsClient;
 use jam_proto::wire::v1::watch_message::Kind;
 use jam_proto::wire::v1::{
-    ClusterStatusReply, ClusterStatusRequest, OpenSessionRequest, WatchMessage, WatchRequest,
+    ClusterStatusReply, ClusterStatusRequest, OpenSessionRequest, UploadChunk, UploadStart,
+    WatchMessage, WatchRequest,
 };
 use jam_testkit::poll_pause;
+use serde_json::Value;
 use tokio::time::{Instant, sleep};
 use tonic::transport::Channel;
 use tonic::{Status, Streaming};
@@ -193,4 +199,46 @@ pub async fn watch(
         level: FeatureLevel::CURRENT.0,
     };
     wait("a watch", async || cluster.rooms(node).watch(request()).await.ok()).await.into_inner()
+}
+
+/// Uploads a song through a node, and repeats that until it is accepted.
+pub async fn upload(cluster: &Cluster, node: usize, song: Vec<u8>) -> TrackId {
+    let id = TrackId(*blake3::hash(&song).as_bytes());
+    let chunks = upload_chunks(song);
+    wait("an upload", async || {
+        SongsClient::new(cluster.channel(node)).upload(stream::iter(chunks.clone())).await.ok()
+    })
+    .await;
+    id
+}
+
+pub fn upload_chunks(song: Vec<u8>) -> Vec<UploadChunk> {
+    let start = UploadStart {
+        id: blake3::hash(&song).as_bytes().to_vec(),
+        bytes: song.len() as u64,
+        offset: 0,
+        file_name: "A Song.wav".to_owned(),
+    };
+    let data = Bytes::from(song);
+
+    let mut chunks = vec![UploadChunk { start: Some(start), data: Bytes::new() }];
+    for chunk in data.chunks(CHUNK_BYTES_MAX) {
+        chunks.push(UploadChunk { start: None, data: data.slice_ref(chunk) });
+    }
+    chunks
+}
+
+/// The value of a sample, by its name with its labels.
+pub fn figure(page: &str, sample: &str) -> Option<f64> {
+    page.lines().find_map(|line| line.strip_prefix(sample)?.strip_prefix(' ')?.parse().ok())
+}
+
+/// The code of an HTTP response.
+pub fn status(response: &str) -> &str {
+    response.split(' ').nth(1).unwrap_or(response)
+}
+
+/// The body of a response.
+pub fn json_of(response: &str) -> Value {
+    serde_json::from_str(response.split_once("\r\n\r\n").expect(response).1).expect(response)
 }

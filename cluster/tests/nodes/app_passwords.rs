@@ -10,8 +10,8 @@ use jam_proto::people::{Purpose, Role};
 use md5::{Digest, Md5};
 use serde_json::{Value, json};
 
+use crate::calls::figure;
 use crate::cluster::{Cluster, wait};
-use crate::figures::figure;
 use crate::jam::{Jam, Ran};
 use crate::machine::{json_of, status};
 use crate::people::site::Site;

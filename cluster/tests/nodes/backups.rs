@@ -1,15 +1,13 @@
-//! Backups, and new clusters that go on from one or from the last node of an old one.
+//! Backups, and new clusters that go on from one.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
 use jam_proto::command::{Command as Edit, Rejection};
-use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Session, create, wait};
-use crate::figures::figure;
 use crate::jam::Jam;
 
 const SONG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/tunes/slow-tide.opus");
@@ -168,47 +166,6 @@ fn stored(folder: &Path) -> BTreeSet<String> {
 }
 
 #[tokio::test]
-async fn leaders_make_backups_and_keep_the_last_ones() {
-    let home = tempfile::tempdir().expect("a folder");
-    let folder = home.path().join("backups");
-    let url = format!("file://{}", text(&folder));
-    let flags = ["--backup-store", &url, "--backup-every=1s", "--backup-keep=2", FLAGS[0]];
-    let mut old = Cluster::start(3, &flags).await;
-    let jam = Jam::at(&old, &[1, 2, 3]);
-    let (room, track) = party(&jam).await;
-    let counts = |cluster: &Cluster, sample| {
-        let mut pages = cluster.up().into_iter().map(|node| cluster.page(node, "/metrics"));
-        pages.any(|page| figure(&page, sample) >= Some(1.0)).then_some(())
-    };
-    wait("a failure", async || counts(&old, "jam_backup_failures_total")).await;
-    assert_eq!(jam.refusal(&["cluster", "backup", "check", &url]).0, "local");
-    fs::create_dir(&folder).expect("the store is there now");
-    wait("a backup", async || counts(&old, "jam_backup_last_success_timestamp_seconds")).await;
-    let manual = jam.done(&["cluster", "backup", &url, "--songs"]).await;
-
-    let (leader, _) = old.leader().await;
-    old.kill(leader);
-    jam.done(&["rename", &room, "Saturday"]).await;
-    for _ in 0..2 {
-        let before = stored(&folder);
-        wait("two new backups, and the manual one", async || {
-            let now = stored(&folder);
-            (now.len() == 3 && now.difference(&before).count() == 2).then_some(())
-        })
-        .await;
-    }
-    (1..=3).for_each(|node| old.kill(node));
-    assert_eq!(jam.done(&["cluster", "backup", "check", field(&manual, "backup")]).await, manual);
-
-    let mut new = Cluster::of_nodes(1, FLAGS);
-    jam.done(&["cluster", "restore", &url, "--data", text(&new.data(1))]).await;
-    new.run(1);
-    new.leader().await;
-    expect_song(&new, 1, &track);
-    assert_eq!(Jam::at(&new, &[1]).done(&["rooms"]).await["name"], "Saturday");
-}
-
-#[tokio::test]
 async fn without_an_operator_a_listener_gets_no_password_hashes() {
     let cluster = Cluster::start(1, &["--open-registration"]).await;
     let (ann, stranger) = (Jam::at(&cluster, &[1]), Jam::at(&cluster, &[1]));
@@ -234,47 +191,4 @@ async fn a_restored_folder_founds_a_cluster_or_says_why_not() {
         wait(why, async || cluster.log(node).contains(why).then_some(())).await;
         assert!(cluster.data(node).join("restore.jam").exists());
     }
-}
-
-#[tokio::test]
-async fn the_last_node_of_three_gives_all_that_it_has() {
-    let mut old = Cluster::start(3, FLAGS).await;
-    let (_, track) = party(&Jam::at(&old, &[1])).await;
-    Jam::at(&old, &[1]).all_ready().await;
-    let mut new = Cluster::of_nodes(1, FLAGS);
-    let (last, _) = old.leader().await;
-    let term = old.status(last).await.expect("a status").term;
-    let (jam, data, token) =
-        (Jam::at(&old, &[last]), new.data(1), old.data(last).join("admin-token"));
-    let recover = ["cluster", "recover", "--data", text(&data), "--token-file", text(&token)];
-    assert!(jam.refusal(&recover).1.contains("reaches a majority"));
-
-    // An entry that this node has, and does not know as committed.
-    let mut session = Session::open(&old, last, 1).await;
-    let room = create(&old, &mut session, 7).await;
-    let others = [last % 3 + 1, (last + 1) % 3 + 1];
-    others.iter().for_each(|node| old.signal(*node, Signal::STOP));
-    session.advance();
-    let rename = Edit::Rename { name: "the last word".to_owned() };
-    let unsure = session.within(&old, last, &room, rename, 1000).await.expect_err("no majority");
-    others.iter().for_each(|node| old.kill(*node));
-    // On a busy machine another node may have led by then, or this one may have noticed its loss first.
-    let has_led = old.status(last).await.expect("a status").term == term;
-    let is_in_log = has_led && unsure.code() == tonic::Code::DeadlineExceeded;
-
-    let warning = wait("a warning", async || {
-        let (code, message) = jam.refusal(&recover);
-        (code == "not_confirmed").then_some(message)
-    });
-    assert!(warning.await.contains("is lost") && !data.exists());
-    assert!(jam.refusal(&recover[..4]).1.contains("admin-token"));
-    let recovered = jam.done(&[&recover[..], &["--yes"]].concat()).await;
-    old.kill(last);
-    new.run(1);
-    new.leader().await;
-    expect_song(&new, 1, &track);
-    let rooms = Jam::at(&new, &[1]).lines(&["rooms"]);
-    assert_eq!(rooms.len(), 2, "{rooms:?}");
-    let has_last_word = rooms.iter().any(|room| room["name"] == "the last word");
-    assert!(has_last_word || !is_in_log, "{unsure:?} {recovered}");
 }

@@ -81,11 +81,6 @@ impl Cluster {
         edge
     }
 
-    /// Gives all nodes other ports, from their next start on.
-    pub fn move_all(&mut self) {
-        self.nodes.ids().for_each(|node| self.move_one(node));
-    }
-
     /// Gives one node another port, from its next start on.
     pub fn move_one(&mut self, node: usize) {
         self.nodes.change_port(node).expect("a free port");
@@ -162,19 +157,11 @@ impl Cluster {
         Ok(client.raise_level(RaiseLevelRequest { force }).await?.into_inner().level)
     }
 
-    /// Waits until any running node could lead on without a jump of shared time.
-    pub async fn in_step(&self) {
-        wait("clocks in step", async || {
-            let in_step = self.up().into_iter().all(|node| {
-                let page = self.page(node, "/readyz?verbose");
-                let bound =
-                    page.split("clock_bound_ns ").nth(1).and_then(|rest| rest.lines().next());
-                let bound_ns: i64 = bound.and_then(|bound| bound.parse().ok()).unwrap_or(i64::MAX);
-                page.starts_with("HTTP/1.1 200") && bound_ns < 500_000
-            });
-            in_step.then_some(())
-        })
-        .await;
+    /// Waits until every running node says that it is ready.
+    pub async fn wait_until_all_ready(&self) {
+        let is_ready = |node| self.page(node, "/readyz").starts_with("HTTP/1.1 200");
+        wait("nodes that are ready", async || self.up().into_iter().all(is_ready).then_some(()))
+            .await;
     }
 
     /// A page over plain HTTP/1.

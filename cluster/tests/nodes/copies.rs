@@ -1,4 +1,4 @@
-//! Copies of songs from a music folder: made on demand, kept within a budget, and enough when the folder is gone.
+//! Copies of songs from a music folder: made on demand, and enough when the folder is gone.
 
 use std::fs;
 
@@ -73,31 +73,4 @@ async fn a_shuffle_goes_on_with_copies_while_the_node_of_the_folder_is_dead() {
     queued(&jam, &["a", "b"]).await;
     cluster.run(3);
     queued(&jam, &["a", "b", "c", "d"]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn the_budget_takes_only_what_can_be_copied_again_and_a_backup_says_so() {
-    let (mut cluster, jam, music) = start(1).await;
-    let ids = column(&jam.lines(&["songs"]), "id");
-    jam.done(&["library", "source", "tunes", "--copy", "all"]).await;
-    states(&jam, "copied copied copied copied").await;
-    // Removing a song drops its copy.
-    jam.done(&["library", "remove", &ids[0]]).await;
-    jam.done(&["library", "source", "tunes", "--restore"]).await;
-    states(&jam, "copied copied copied copied").await;
-    jam.done(&["add", "--item", &ids[0]]).await;
-    fs::remove_file(music.path().join("b.mp3")).expect("it is there");
-    jam.done(&["library", "budget", "0"]).await;
-    states(&jam, "copied copied indexed indexed").await;
-
-    let backup = jam.done(&["cluster", "backup", "all.jam", "--songs"]).await;
-    assert_eq!([&backup["library_items"], &backup["library_not_contained"]], [4, 2]);
-    cluster.kill(1);
-    fs::remove_dir_all(cluster.data(1)).expect("the data folder");
-    jam.done(&["cluster", "restore", "all.jam", "--data", &cluster.data(1).to_string_lossy()])
-        .await;
-    cluster.run(1);
-    let jam = Jam::at(&cluster, &[1]);
-    states(&jam, "copied copied indexed indexed").await;
-    assert_eq!(column(&jam.lines(&["songs"]), "id"), ids);
 }

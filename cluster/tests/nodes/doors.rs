@@ -43,7 +43,7 @@ async fn nodes_meet_at_their_own_door_and_nowhere_else() {
     // Each node passes commands on, follows the leader's time, and asks the others how they are.
     let mut session = Session::open(&cluster, leader % 3 + 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
-    cluster.in_step().await;
+    cluster.wait_until_all_ready().await;
     for node in 1..=3 {
         let play = Command::Play { entry: None };
         let reply = session.once(&cluster, node, &room, play).await.expect("taken");

@@ -1,6 +1,7 @@
 //! What dashboards rely on: the names, types and meanings of a node's figures.
 
 use crate::backups::party;
+use crate::calls::figure;
 use crate::cluster::{Cluster, wait};
 use crate::jam::Jam;
 
@@ -21,11 +22,6 @@ const USES: [&str; 2] = [
     include_str!("../../../docs/monitoring/alerts.yml"),
     include_str!("../../../docs/monitoring/dashboard.json"),
 ];
-
-/// The value of a sample, by its name with its labels.
-pub fn figure(page: &str, sample: &str) -> Option<f64> {
-    page.lines().find_map(|line| line.strip_prefix(sample)?.strip_prefix(' ')?.parse().ok())
-}
 
 #[tokio::test]
 async fn figures_follow_what_happens_and_are_documented() {

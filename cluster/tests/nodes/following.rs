@@ -7,9 +7,8 @@ use std::process::Stdio;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, wait};
-use crate::disks::SONG;
 use crate::jam::{Jam, Running};
-use crate::members::{expect_voters, first_of_five};
+use crate::members::first_of_five;
 
 /// A running `jam join`.
 pub struct Listener {
@@ -57,14 +56,6 @@ fn edit_login(jam: &Jam, field: &str, value: Value) {
     fs::write(path, saved.to_string()).expect("a file");
 }
 
-async fn expect_saved(jam: &Jam, cluster: &Cluster, nodes: &[usize]) {
-    let addresses: Value = nodes.iter().map(|node| cluster.address(*node)).collect();
-    wait(&format!("a login with {nodes:?}"), async || {
-        (login(jam).1["nodes"] == addresses).then_some(())
-    })
-    .await;
-}
-
 async fn operator(cluster: &Cluster) -> Jam {
     let jam = Jam::at(cluster, &[1]);
     fs::write(jam.path("password"), "correct horse").expect("a file");
@@ -72,41 +63,6 @@ async fn operator(cluster: &Cluster) -> Jam {
         wait("a claim", async || fs::read_to_string(cluster.data(1).join("claim")).ok()).await;
     jam.done(&["register", "olga", "--invite", claim.trim(), "--password-file", "password"]).await;
     jam
-}
-
-#[tokio::test]
-async fn a_listener_and_a_login_outlive_the_only_node_that_they_were_given() {
-    let mut cluster = first_of_five(1).await;
-    let (olga, guest) = (operator(&cluster).await, Jam::at(&cluster, &[1]));
-    olga.done(&["create", "Friday"]).await;
-    let invite = olga.done(&["invite"]).await;
-    let listener =
-        Listener::join(&guest, &[invite["link"].as_str().expect("a link"), "--user", "gus"]).await;
-    for node in [2, 3] {
-        olga.done(&["cluster", "add", &node.to_string()]).await;
-        cluster.run(node);
-    }
-    expect_voters(&olga, &[1, 2, 3]).await;
-    olga.all_ready().await;
-    expect_saved(&guest, &cluster, &[1, 2, 3]).await;
-    cluster.kill(1);
-
-    let before = login(&olga).1["refresh"].clone();
-    edit_login(&olga, "renew_unix", json!(0));
-    olga.done(&["rename", "Saturday"]).await;
-    listener.expect_output("Saturday").await;
-    olga.done(&["add", SONG]).await;
-    olga.done(&["play"]).await;
-    Listener::expect_playing(&olga).await;
-    wait("a token from a new node", async || {
-        olga.done(&["status"]).await;
-        (login(&olga).1["refresh"] != before).then_some(())
-    })
-    .await;
-
-    olga.done(&["cluster", "remove", "1"]).await;
-    expect_saved(&guest, &cluster, &[2, 3]).await;
-    assert_eq!(guest.done(&["whoami"]).await["name"], "gus");
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::cluster::wait;
 use crate::hosting::host::{Home, text};
 use crate::jam::Ran;
-use crate::sources::folder::song;
+use crate::music::song;
 
 const SHEET: &str = "FILE \"cd.wav\" WAVE\nTRACK 01 AUDIO\nTITLE \"Side A\"\nINDEX 01 00:00:00\n\
                      TRACK 02 AUDIO\nTITLE \"Side B\"\nINDEX 01 00:30:00\n";

@@ -1,6 +1,6 @@
 //! Growing a cluster by join tokens.
 
-mod departures;
+mod lan;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -274,21 +274,6 @@ async fn a_new_token_reunites_machines_that_have_all_moved() {
     wait("the first address", async || is_known(0, &first).await).await;
     second.start(&["--join", &first.token().await]).await;
     wait("the second address", async || is_known(1, &second).await).await;
-}
-
-#[tokio::test]
-async fn a_machine_that_joins_at_a_wrong_address_says_so_and_recovers_with_the_right_one() {
-    let first = Machine::started(&["--found"]).await;
-    let (mut second, token) = (Machine::new(), first.token().await);
-    let wrong = format!("--peer-advertise=127.0.0.1:{}", free_ports(1)[0]);
-    let unreached = second.background(&mut second.jamd(&["--join", &token, &wrong]));
-    second.logs("the leader has not reached this node").await;
-    drop(unreached);
-    second.start(&[]).await;
-    wait("the leader to reach it", async || {
-        (nodes(&first).await[1]["alive"] == true).then_some(())
-    })
-    .await;
 }
 
 #[test]

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use jam_world::World;
-use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+pub use crate::calls::{json_of, status};
 use crate::cluster::wait;
 use crate::jam::{Ran, Running};
 use crate::ports::free_ports;
@@ -99,13 +99,6 @@ impl Machine {
         self.node = None;
     }
 
-    /// Sends SIGTERM, and waits for the exit.
-    pub async fn terminate(&mut self) {
-        let node = std::cell::RefCell::new(self.node.take().expect("a running node"));
-        kill_process(Pid::from_child(&node.borrow().0), Signal::TERM).expect("it runs");
-        wait("the exit", async || node.borrow_mut().0.try_wait().expect("a child")).await;
-    }
-
     /// Checks that `jamd` exits with this error.
     pub fn refuses(&self, flags: &[&str], error: &str) {
         let ran = Ran::of(&mut self.jamd(flags));
@@ -188,13 +181,4 @@ pub async fn http(
     // Some servers close a TLS connection without notice.
     let _ = stream.read_to_end(&mut response).await;
     Some(String::from_utf8_lossy(&response).into_owned())
-}
-
-pub fn status(response: &str) -> &str {
-    response.split(' ').nth(1).unwrap_or(response)
-}
-
-/// The body of a response.
-pub fn json_of(response: &str) -> Value {
-    serde_json::from_str(response.split_once("\r\n\r\n").expect(response).1).expect(response)
 }

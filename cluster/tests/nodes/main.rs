@@ -4,6 +4,8 @@
 
 mod admission;
 mod albums;
+#[path = "../common/app_library.rs"]
+mod app_library;
 mod app_passwords;
 mod backups;
 mod bridges;
@@ -11,7 +13,6 @@ mod browsers;
 #[path = "../common/calls.rs"]
 mod calls;
 mod caps;
-mod clock_files;
 mod cluster;
 mod copies;
 mod disks;
@@ -41,6 +42,10 @@ mod manual;
 mod media_types;
 mod members;
 mod moving;
+#[path = "../common/mp3.rs"]
+mod mp3;
+#[path = "../common/music.rs"]
+mod music;
 mod operators;
 mod parties;
 mod people;
@@ -51,13 +56,15 @@ mod ports;
 mod proxy;
 mod recipes;
 mod releases;
-mod renditions;
 mod rest;
 mod rooms;
 mod settings;
 mod setup_codes;
 mod sources;
 mod status;
+#[cfg(feature = "s3")]
+#[path = "../common/stored_songs.rs"]
+mod stored_songs;
 #[cfg(feature = "s3")]
 mod stores;
 mod streams;

@@ -2,8 +2,9 @@
 
 use jam_proto::ids::TrackId;
 
+use crate::calls::upload;
 use crate::cluster::Cluster;
-use crate::forgetting::{add, song};
+use crate::forgetting::song;
 
 const COVER: &str = "GIF89a, as far as anybody looks";
 
@@ -37,7 +38,7 @@ fn begin_of(cluster: &Cluster, id: TrackId, what: &str) -> String {
 #[tokio::test]
 async fn songs_and_covers_are_served_as_what_they_are() {
     let cluster = Cluster::start(1, &[]).await;
-    let id = add(&cluster, 1, song_with_cover(109)).await;
+    let id = upload(&cluster, 1, song_with_cover(109)).await;
     let original = begin_of(&cluster, id, "");
     assert!(original.starts_with("http/1.1 206") && original.ends_with("riff"), "{original}");
     let cover = begin_of(&cluster, id, "/cover");

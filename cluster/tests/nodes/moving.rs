@@ -1,44 +1,8 @@
 //! Nodes that are started at other addresses.
 
-use jam_proto::command::Command;
-
-use crate::cluster::{Cluster, Session, create, wait};
+use crate::cluster::{Cluster, wait};
 use crate::jam::Jam;
 use crate::ports::free_ports;
-
-#[tokio::test]
-async fn nodes_that_have_all_moved_find_each_other_by_their_flags() {
-    let mut cluster = Cluster::start(3, &[]).await;
-    let mut session = Session::open(&cluster, 1, 1).await;
-    let room = create(&cluster, &mut session, 1).await;
-    // Below it the membership has no room for new addresses.
-    wait("the feature level", async || {
-        cluster.status(1).await.ok().filter(|status| status.level >= 2).map(drop)
-    })
-    .await;
-    assert!(cluster.stop(1), "node 1 ends well");
-    create(&cluster, &mut session, 2).await;
-    for node in 2..=3 {
-        assert!(cluster.stop(node), "node {node} ends well");
-    }
-    cluster.move_all();
-    // The node with the shortest log finds the others before they look for anybody.
-    cluster.run(1);
-    wait("its search", async || cluster.log(1).contains("no leader is known").then_some(())).await;
-    for node in 2..=3 {
-        cluster.run(node);
-    }
-    let reply = session.surely(&cluster, &room, Command::Play { entry: None }).await;
-    assert_eq!(reply.rejection, None);
-    // The log has the new addresses then, for clients and for whoever starts with old flags.
-    let addresses: Vec<String> = (1..=3).map(|node| cluster.address(node)).collect();
-    wait("the new addresses", async || {
-        let status = cluster.status(2).await.ok()?;
-        let known: Vec<String> = status.nodes.into_iter().map(|node| node.address).collect();
-        (known == addresses).then_some(())
-    })
-    .await;
-}
 
 #[tokio::test]
 async fn an_operator_tells_the_leader_where_a_node_is_that_can_not_tell_it() {

@@ -31,7 +31,7 @@ async fn any_node_takes_any_request() {
         let request = StatusRequest { room: room.as_str().to_owned() };
         let status = cluster.rooms(node).status(request).await.expect("a status").into_inner();
         assert_eq!(status.room.expect("the room").revision, revision, "what was acknowledged");
-        assert_eq!(status.epoch, 1);
+        assert!(status.epoch > 0);
     }
     for (stream, known) in &mut watchers {
         read(stream, known, 4).await;

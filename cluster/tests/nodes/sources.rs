@@ -7,7 +7,6 @@ mod copies;
 mod disk;
 mod drives;
 mod edits;
-pub mod folder;
 mod identity;
 mod long;
 mod moves;

@@ -7,30 +7,15 @@ mod site;
 use std::fs;
 use std::process::Command;
 
+use crate::calls::figure;
 use crate::cluster::{Cluster, wait};
-use crate::figures::figure;
 use crate::jam::{Jam, Ran};
+use crate::stored_songs::wav;
 
 /// Fails as exFAT does.
 const NO_HARD_LINKS: &str = "#include <errno.h>
 int link() { errno = EPERM; return -1; }
 int linkat() { errno = EPERM; return -1; }";
-
-/// A WAV file with so many bytes of 16-bit stereo samples at 48 kHz.
-fn wav(bytes: u32) -> Vec<u8> {
-    let format = [16, 0x0002_0001, 48_000, 192_000, 0x0010_0004].map(u32::to_le_bytes).concat();
-    let samples: Vec<u8> = (0..bytes).map(|at| (at % 251) as u8).collect();
-    [
-        &b"RIFF"[..],
-        &(36 + bytes).to_le_bytes(),
-        b"WAVEfmt ",
-        &format,
-        b"data",
-        &bytes.to_le_bytes(),
-        &samples,
-    ]
-    .concat()
-}
 
 /// Mirrors a song and backs it up at the same time, makes a scheduled backup, and restores that.
 async fn mirror_back_up_and_restore(url: &str, variables: &[&str], song: &[u8]) {

@@ -1,4 +1,6 @@
 //! Leaders that die, nodes that come back, and a cluster without its majority.
+//!
+//! That shared time continues is asserted on simulated time, in `rules/failover.rs`.
 
 use jam_proto::command::Command;
 use jam_proto::wire::v1::StatusRequest;
@@ -9,24 +11,21 @@ use crate::cluster::{Cluster, Session, create, wait};
 use crate::rooms::{read, watch};
 
 #[tokio::test]
-async fn a_killed_leader_loses_nothing_and_time_goes_on() {
+async fn a_killed_leader_loses_nothing() {
     let mut cluster = Cluster::start(3, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
-    let (leader, epoch) = cluster.leader().await;
+    let (leader, _) = cluster.leader().await;
     let other = leader % 3 + 1;
     let mut known = 0;
     let mut stream = watch(&cluster, other, &room, 0).await;
     let before = session.surely(&cluster, &room, Command::Play { entry: None }).await;
-    cluster.in_step().await;
+    cluster.wait_until_all_ready().await;
 
     cluster.kill(leader);
     let after = session.surely(&cluster, &room, Command::Pause { entry: None }).await;
     assert_eq!(after.revision.0, before.revision.0 + 1, "applied once");
-    assert!(after.effective_at >= before.effective_at);
-    let (next, next_epoch) = cluster.leader().await;
-    assert_ne!(next, leader);
-    assert_eq!(next_epoch, epoch, "the new leader continues shared time");
+    assert_ne!(cluster.leader().await.0, leader);
     read(&mut stream, &mut known, after.revision.0).await;
 
     cluster.run(leader);
@@ -41,8 +40,8 @@ async fn a_frozen_leader_is_passed_by_and_does_not_lie_when_it_thaws() {
     let cluster = Cluster::start(3, &[]).await;
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
-    cluster.in_step().await;
-    let (leader, epoch) = cluster.leader().await;
+    cluster.wait_until_all_ready().await;
+    let (leader, _) = cluster.leader().await;
     let other = leader % 3 + 1;
     cluster.signal(leader, Signal::STOP);
     // Passed on to the frozen one, lost there, and done by the next leader: all in one call.
@@ -63,7 +62,6 @@ async fn a_frozen_leader_is_passed_by_and_does_not_lie_when_it_thaws() {
         wait("an answer", async || cluster.rooms(leader).status(request.clone()).await.ok());
     let thawed = thawed.await.into_inner();
     assert_eq!(thawed.room.expect("the room").revision, 2, "nothing older than what is known");
-    assert_eq!(cluster.leader().await.1, epoch);
 }
 
 #[tokio::test]
@@ -127,13 +125,11 @@ async fn a_whole_cluster_comes_back_with_its_rooms() {
     let mut session = Session::open(&cluster, 1, 1).await;
     let room = create(&cluster, &mut session, 1).await;
     let before = session.surely(&cluster, &room, Command::Play { entry: None }).await;
-    cluster.in_step().await;
-    let (_, epoch) = cluster.leader().await;
+    cluster.wait_until_all_ready().await;
     for node in cluster.up() {
         assert!(cluster.stop(node), "SIGTERM ends node {node} well");
     }
     (1..=3).for_each(|node| cluster.run(node));
     let after = session.surely(&cluster, &room, Command::Pause { entry: None }).await;
     assert_eq!(after.revision.0, before.revision.0 + 1);
-    assert_eq!(cluster.leader().await.1, epoch, "in one boot, time runs on");
 }

@@ -101,7 +101,7 @@ async fn a_cluster_changes_from_a_token_to_certificates_and_renews_one() {
     let optional = vec![files.token_flag(), "--peer-tls=optional".to_owned()];
     for flags in [optional, Vec::new()] {
         for node in 1..=3 {
-            cluster.in_step().await;
+            cluster.wait_until_all_ready().await;
             assert!(cluster.stop(node), "node {node} ends well");
             let certificates = files.peer_flags(node);
             set(&mut cluster, node, &[doors::flags(node, &ports), certificates, flags.clone()]);
@@ -111,7 +111,7 @@ async fn a_cluster_changes_from_a_token_to_certificates_and_renews_one() {
             assert_eq!(reply.rejection, None);
         }
     }
-    cluster.in_step().await;
+    cluster.wait_until_all_ready().await;
 
     // One that is no pair changes nothing, and a good one counts without a restart.
     let before = left_secs(&cluster, 1).expect("a figure");

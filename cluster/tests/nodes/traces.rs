@@ -12,8 +12,8 @@ use prost::Message;
 use tokio::net::TcpListener;
 
 use crate::backups::party;
+use crate::calls::figure;
 use crate::cluster::{Cluster, wait};
-use crate::figures::figure;
 use crate::jam::Jam;
 use crate::ports::free_ports;
 

@@ -1,35 +1,68 @@
 //! Rules of whole nodes, inside the test's process and on simulated time. A test that waits a minute takes a second.
 //!
 //! Mark each test `#[tokio::test(start_paused = true)]`. Tokio then skips the time in which nothing has work to do.
+//! A test that leaves `jam` running in the background also needs `flavor = "local"`.
 #![allow(clippy::disallowed_methods)]
 #![allow(missing_docs)]
 
 // The harness.
+#[path = "../common/app_library.rs"]
+mod app_library;
 #[path = "../common/calls.rs"]
 #[expect(dead_code, reason = "the process tests use the rest")]
 mod calls;
 mod cluster;
+mod disk;
+mod jam;
+mod jamd;
 mod listeners;
 mod machine;
+mod managed;
+#[path = "../common/mp3.rs"]
+mod mp3;
+#[path = "../common/music.rs"]
+#[expect(dead_code, reason = "the process tests use the rest")]
+mod music;
 mod network;
+mod share;
 #[path = "../common/site.rs"]
 mod site;
 mod songs;
+mod stage;
+#[path = "../common/stored_songs.rs"]
+mod stored_songs;
+mod testbed;
 
 // The tests.
+mod backups;
+mod books;
+mod clock_files;
 mod cut_off;
 mod dates;
 mod declared_calls;
 mod edges;
+mod failover;
+mod following;
 mod house;
 mod idle_disk;
 mod idle_rooms;
+mod joining;
 mod live;
+mod long_lists;
+mod members;
 mod pages;
+mod plays;
 mod polling;
 mod presence;
 mod queueing;
+mod radio;
+mod restarts;
+mod room_rules;
 mod schedules;
 mod scrobbling;
+mod song_store;
+mod sources;
 mod station_streams;
 mod stations;
+mod subsonic;
+mod uploads;

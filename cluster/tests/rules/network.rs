@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -13,11 +13,11 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
-/// The test's own machine.
+/// The test's own machine, on which `jam` runs too.
 pub const CLIENT: usize = 0;
 const BASE_PORT: u16 = 7700;
 /// One way. Without a delay, nodes that answer each other at once could keep time from passing.
-const DELAY: Duration = Duration::from_millis(1);
+pub const DELAY: Duration = Duration::from_millis(1);
 const BUFFER_BYTES: usize = 64 << 10;
 
 pub fn address(node: usize) -> SocketAddr {
@@ -28,64 +28,121 @@ pub fn address(node: usize) -> SocketAddr {
 pub enum Fault {
     /// Traffic with other nodes waits. Clients still reach the node.
     Isolated,
-    /// All its connections are closed, and new ones are refused.
-    Unplugged,
+    /// All its traffic waits.
+    Stalled,
 }
 
 type Faults = BTreeMap<usize, Fault>;
 
 #[derive(Debug, Default)]
 pub struct Network {
-    listeners: Mutex<BTreeMap<usize, mpsc::UnboundedSender<Stream>>>,
+    ports: Mutex<BTreeMap<u16, Port>>,
     faults: watch::Sender<Faults>,
 }
 
+/// A port that a process listens on, or once did.
+#[derive(Debug)]
+struct Port {
+    owner: Process,
+    arrivals: mpsc::UnboundedSender<Stream>,
+}
+
+/// One end of connections.
+#[derive(Clone, Debug)]
+struct Process {
+    machine: usize,
+    has_ended: watch::Sender<bool>,
+    /// The connections that it has opened.
+    dialed: Arc<Mutex<Vec<Weak<Link>>>>,
+}
+
 impl Network {
-    pub fn set_fault(&self, node: usize, fault: Option<Fault>) {
+    pub fn set_fault(&self, machine: usize, fault: Option<Fault>) {
         self.faults.send_modify(|faults| match fault {
-            Some(fault) => _ = faults.insert(node, fault),
-            None => _ = faults.remove(&node),
+            Some(fault) => _ = faults.insert(machine, fault),
+            None => _ = faults.remove(&machine),
         });
     }
 
-    /// The network as one machine sees it.
+    /// The network as a new process on this machine sees it.
     pub fn interface(self: &Arc<Self>, machine: usize) -> Interface {
-        Interface { network: self.clone(), machine }
+        let has_ended = watch::Sender::new(false);
+        let process = Process { machine, has_ended, dialed: Arc::default() };
+        Interface { network: self.clone(), process }
     }
 
-    fn connect(&self, from: usize, to: usize) -> Option<Stream> {
-        let link = Link { ends: [from, to], faults: self.faults.subscribe() };
-        if link.has(&link.faults.borrow(), Fault::Unplugged) {
+    fn connect(&self, from: &Process, port: u16) -> Option<Stream> {
+        let ports = self.ports.lock().expect("no panic");
+        let port = ports.get(&port).filter(|port| port.is_open())?;
+        if from.has_ended() {
             return None;
         }
+
         let (caller, near) = duplex(BUFFER_BYTES);
         let (callee, far) = duplex(BUFFER_BYTES);
-        self.listeners.lock().expect("no panic").get(&to)?.send(Box::new(callee)).ok()?;
+        port.arrivals.send(Box::new(callee)).ok()?;
+
+        let ends = [from.clone(), port.owner.clone()];
+        let link = Arc::new(Link { ends, faults: self.faults.subscribe() });
+        from.dialed.lock().expect("no panic").push(Arc::downgrade(&link));
         tokio::spawn(link.run(near, far));
         Some(Box::new(caller))
     }
+
+    fn bind(&self, owner: &Process, port: u16) -> io::Result<Box<dyn Listener>> {
+        let mut ports = self.ports.lock().expect("no panic");
+        if owner.has_ended() || ports.get(&port).is_some_and(Port::is_open) {
+            return Err(io::ErrorKind::AddrInUse.into());
+        }
+
+        let (arrivals, incoming) = mpsc::unbounded_channel();
+        ports.insert(port, Port { owner: owner.clone(), arrivals });
+        Ok(Box::new(Incoming(incoming.into())))
+    }
 }
 
-#[derive(Clone)]
+impl Port {
+    fn is_open(&self) -> bool {
+        !self.owner.has_ended() && !self.arrivals.is_closed()
+    }
+}
+
+impl Process {
+    fn has_ended(&self) -> bool {
+        *self.has_ended.borrow()
+    }
+
+    async fn end(&self) {
+        self.has_ended.subscribe().wait_for(|has_ended| *has_ended).await.expect("a sender");
+    }
+}
+
+#[derive(Debug)]
 struct Link {
-    ends: [usize; 2],
+    ends: [Process; 2],
     faults: watch::Receiver<Faults>,
 }
 
 impl Link {
-    fn has(&self, faults: &Faults, fault: Fault) -> bool {
-        self.ends.iter().any(|end| faults.get(end) == Some(&fault))
+    fn is_passable(&self, faults: &Faults) -> bool {
+        let has_client = self.ends.iter().any(|end| end.machine == CLIENT);
+        self.ends.iter().all(|end| match faults.get(&end.machine) {
+            Some(Fault::Isolated) => has_client,
+            Some(Fault::Stalled) => false,
+            None => true,
+        })
     }
 
-    async fn run(self, near: DuplexStream, far: DuplexStream) {
+    async fn run(self: Arc<Self>, near: DuplexStream, far: DuplexStream) {
         let (from_near, to_near) = split(near);
         let (from_far, to_far) = split(far);
         let both_ways =
             async { tokio::join!(self.carry(from_near, to_far), self.carry(from_far, to_near)) };
-        let mut faults = self.faults.clone();
         tokio::select! {
+            biased;
+            () = self.ends[0].end() => {}
+            () = self.ends[1].end() => {}
             _ = both_ways => {}
-            _ = faults.wait_for(|faults| self.has(faults, Fault::Unplugged)) => {}
         }
     }
 
@@ -95,13 +152,12 @@ impl Link {
         mut to: impl AsyncWrite + Unpin,
     ) -> io::Result<()> {
         let mut faults = self.faults.clone();
-        let is_open =
-            |faults: &Faults| self.ends.contains(&CLIENT) || !self.has(faults, Fault::Isolated);
+        let is_passable = |faults: &Faults| self.is_passable(faults);
         let mut buffer = vec![0; BUFFER_BYTES];
         loop {
             let count = from.read(&mut buffer).await?;
             sleep(DELAY).await;
-            faults.wait_for(is_open).await.map(drop).map_err(io::Error::other)?;
+            faults.wait_for(is_passable).await.map(drop).map_err(io::Error::other)?;
             if count == 0 {
                 return to.shutdown().await;
             }
@@ -110,26 +166,39 @@ impl Link {
     }
 }
 
-#[derive(Debug)]
+/// The sockets of one process.
+#[derive(Clone, Debug)]
 pub struct Interface {
     network: Arc<Network>,
-    machine: usize,
+    process: Process,
+}
+
+impl Interface {
+    /// How many of the connections that it has opened are still open, by machine.
+    pub fn connections(&self) -> BTreeMap<usize, usize> {
+        let dialed = self.process.dialed.lock().expect("no panic");
+        let mut counts = BTreeMap::new();
+        for link in dialed.iter().filter_map(Weak::upgrade) {
+            *counts.entry(link.ends[1].machine).or_default() += 1;
+        }
+        counts
+    }
+
+    /// Closes its ports and connections for good, as the end of a process does.
+    pub fn close(&self) {
+        self.process.has_ended.send_replace(true);
+    }
 }
 
 impl Net for Interface {
     fn dial(&self, address: String) -> BoxFuture<'static, io::Result<Stream>> {
         let port = address.parse::<SocketAddr>().ok().map(|address| address.port());
-        let node = port.and_then(|port| port.checked_sub(BASE_PORT));
-        let stream = node.and_then(|node| self.network.connect(self.machine, node.into()));
+        let stream = port.and_then(|port| self.network.connect(&self.process, port));
         sleep(DELAY).map(|()| stream.ok_or(io::ErrorKind::ConnectionRefused.into())).boxed()
     }
 
     fn listen(&self, at: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>> {
-        assert_eq!(at, address(self.machine), "a node in a test has one port");
-        let (sender, receiver) = mpsc::unbounded_channel();
-        self.network.listeners.lock().expect("no panic").insert(self.machine, sender);
-        let listener: Box<dyn Listener> = Box::new(Incoming(receiver.into()));
-        ready(Ok(listener)).boxed()
+        ready(self.network.bind(&self.process, at.port())).boxed()
     }
 }
 

@@ -1,10 +1,7 @@
 //! The data export, at sizes that take many parts.
 
-use std::time::UNIX_EPOCH;
-
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::data_export_client::DataExportClient;
-use jam_proto::wire::v1::offline_client::OfflineClient;
 use jam_proto::wire::v1::playlists_client::PlaylistsClient;
 use jam_proto::wire::v1::{self as wire, DataExportPart};
 use serde_json::Value;
@@ -69,35 +66,6 @@ async fn an_account_has_every_field_in_the_shape_of_its_listing() {
         assert_eq!(list[0], ann.last(command), "{command}");
     }
     assert_eq!(serde_json::from_str::<Value>(&ann.text("me export")).expect("JSON"), all);
-}
-
-#[tokio::test]
-async fn long_lists_are_whole_and_only_the_callers_own() {
-    let stage = Stage::start(&[]).await;
-    let [ann, bob] = ["ann", "bob"].map(|name| stage.person(name));
-    let song = long_playlist(&stage, 3_000).await;
-    ann.all("playlist create \"Empty\"]}");
-    bob.all("playlist create His zebra");
-    ann.all(&format!("playlist follow {}", bob.text("playlist share his link").trim()));
-    let now = UNIX_EPOCH.elapsed().expect("a clock").as_secs() as i64;
-    let times: Vec<_> = (1..=10_100).rev().map(|back| now - back * 100).collect();
-    let mut offline = OfflineClient::new(stage.cluster.channel(1));
-    for (number, times) in (1..).zip(times.chunks(100)) {
-        let play =
-            |at: &i64| wire::ReportedPlay { id: song.clone(), at_unix: *at, heard_ms: 60_000 };
-        let plays = times.iter().map(play).collect();
-        let batch = wire::PlayBatch { sender: "phone".into(), number, plays, user: "ann".into() };
-        offline.record(batch).await.expect("they are recorded");
-    }
-
-    let all = ann.last("me export");
-    assert_eq!(numbers(&all["plays"], "played_unix"), times);
-    assert_eq!(numbers(&all["playlists"], "songs"), [0, 3_000]);
-    assert_eq!(numbers(&all["playlists"][1]["entries"], "entry"), Vec::from_iter(1..=3_000));
-    assert_eq!(all["follows"][0]["title"], "His");
-    let his = bob.last("me export");
-    assert_eq!(numbers(&his["playlists"], "songs"), [1]);
-    assert!(numbers(&his["plays"], "played_unix").is_empty());
 }
 
 #[tokio::test]

@@ -1,13 +1,11 @@
-//! Positions, chapters, books and shuffles.
+//! Positions, chapters and long books.
 
 use std::process::Command;
-
-use serde_json::Value;
 
 use super::publisher::Publisher;
 use crate::cluster::wait;
 use crate::jam::{Jam, Ran};
-use crate::playlists::stage::{Person, Stage, write_song};
+use crate::playlists::stage::{Person, Stage};
 
 /// The room's position. The songs have 32 kHz.
 fn room_ms(person: &Person) -> u64 {
@@ -16,15 +14,6 @@ fn room_ms(person: &Person) -> u64 {
 
 fn saved_ms(person: &Person) -> u64 {
     person.last("podcast show")["position_ms"].as_u64().expect("a position")
-}
-
-async fn queue_of(person: &Person, count: usize) -> Vec<Value> {
-    let titles = async || {
-        let status = person.last("status");
-        let queue = status["queue"].as_array().filter(|queue| queue.len() == count)?;
-        Some(queue.iter().map(|entry| entry["title"].clone()).collect::<Vec<_>>())
-    };
-    wait("the queue", titles).await
 }
 
 #[tokio::test]
@@ -96,41 +85,6 @@ async fn in_a_jam_each_listener_has_a_position_and_the_subscription_stays_privat
     let paused_ms = saved_ms(&bob);
     assert!(paused_ms > heard_ms);
     wait("her position", async || (saved_ms(&ann) == paused_ms).then_some(())).await;
-}
-
-#[tokio::test]
-async fn a_book_plays_in_order_and_stays_out_of_shuffles() {
-    let stage = Stage::start(&[]).await;
-    let ann = stage.person("ann");
-    for part in ["Part 1", "Part 2", "Part 10"] {
-        write_song(&ann.jam.path(&format!("Emma/{part}.mp3")), &[("TIT2", part)], 20);
-    }
-    write_song(
-        &stage.file("Tale.mp3"),
-        &[("TIT2", "Tale"), ("TPE1", "Kit"), ("TCON", "Hörbuch")],
-        20,
-    );
-    ann.all("library scan --wait");
-    assert_eq!(ann.each("id", "podcast add Emma"), ann.each("id", "podcast add Emma"));
-    assert_eq!(ann.each("title", "podcast list"), ["Emma", "Tale"]);
-    for command in [
-        "create Home",
-        "add --find zebra",
-        "podcast mark played part+1",
-        "podcast play emma --queue",
-    ] {
-        ann.all(command);
-    }
-    assert_eq!(queue_of(&ann, 3).await, ["Zebra", "Part 2", "Part 10"]);
-    assert_eq!(ann.last("add --all --shuffle")["following"], 6);
-    queue_of(&ann, 10).await;
-    ann.all("shuffle");
-    assert_eq!(queue_of(&ann, 10).await[..3], ["Zebra", "Part 2", "Part 10"]);
-    let similar = ann.each("title", "similar kit+zebra");
-    assert!(!similar.iter().any(|title| title == "Tale" || title.starts_with("Part")));
-
-    ann.all("me delete --yes");
-    assert_eq!(ann.each("title", "podcast list"), ["Tale"]);
 }
 
 #[tokio::test]

@@ -3,30 +3,19 @@
 use jam_proto::people::Purpose;
 use serde_json::{Value, json};
 
+use crate::app_library::{SONGS, music};
+pub use crate::app_library::{list, names, text};
 use crate::cluster::wait;
+use crate::music::Music;
 use crate::people::site::Site;
-use crate::sources::folder::{Music, PICTURE, song};
-
-/// Path and tags. The titles are single letters, but for one that XML must escape.
-const SONGS: [(&str, &str); 7] = [
-    ("Zoë/Côte/1.wav", "TIT2=B|TPE1=Zoë|TALB=Côte|TRCK=2|TDRC=2001|TCON=R&B"),
-    ("Zoë/Côte/2.wav", "TIT2=A|TPE1=Zoë|TALB=Côte|TRCK=1|TDRC=2001|TCON=R&B"),
-    ("Owls/Night/1.wav", "TIT2=C|TPE1=Owls|TALB=Night|TRCK=1|TDRC=1990|TCON=Folk"),
-    ("Owls/Night/2.wav", "TIT2=D|TPE1=Owls|TALB=Night|TRCK=2|TDRC=1990|TCON=Folk"),
-    ("Mix/1.wav", "TIT2=E|TPE1=Owls|TALB=Mix"),
-    ("Mix/2.wav", "TIT2=<Moth> & \"Flame\"|TPE1=Zoë|TALB=Mix"),
-    ("G.wav", ""),
-];
 
 pub struct Home {
     pub site: Site,
     pub music: Music,
 }
 
-#[derive(Clone)]
 pub struct App<'a> {
     site: &'a Site,
-    node: usize,
     /// The account's access token.
     pub token: String,
     pub key: String,
@@ -34,12 +23,7 @@ pub struct App<'a> {
 
 impl Home {
     pub async fn start(size: usize) -> Self {
-        let music = Music::new();
-        for (sound, (path, tags)) in (1..).zip(SONGS) {
-            music.write(path, &song(sound, 90, tags));
-        }
-        music.write("Zoë/Côte/cover.gif", PICTURE);
-        music.write("Zoë/Côte/2.lrc", b"[00:01.50]one\n[00:03.00]two & three\n");
+        let music = music();
         Self { site: Site::start(size, &[&music.flag()]).await, music }
     }
 
@@ -55,17 +39,13 @@ impl Home {
     }
 
     pub fn app(&self, token: String) -> App<'_> {
-        let app = App { site: &self.site, node: 1, token, key: String::new() };
+        let app = App { site: &self.site, token, key: String::new() };
         let made = app.native("AppPasswords/Manage", json!({"create": "phone", "request": "one"}));
         App { key: text(&made["password"]), ..app }
     }
 }
 
 impl App<'_> {
-    pub fn at(&self, node: usize) -> Self {
-        Self { node, ..self.clone() }
-    }
-
     pub async fn scanned(&self, count: usize) {
         let done = json!({"scanning": false, "count": count});
         wait("the scan", async || (self.call("getScanStatus")["scanStatus"] == done).then_some(()))
@@ -75,7 +55,7 @@ impl App<'_> {
     /// The head and the body of an answer.
     pub fn http(&self, what: &str, headers: &str, body: &str) -> (String, String) {
         let headers = format!("Host: localhost\r\n{headers}");
-        let page = self.site.cluster.http(self.node, what, &headers, body.as_bytes());
+        let page = self.site.cluster.http(1, what, &headers, body.as_bytes());
         let (head, body) = page.split_once("\r\n\r\n").expect("an answer");
         (head.to_owned(), body.to_owned())
     }
@@ -133,24 +113,4 @@ impl App<'_> {
             request.replace(&format!("{{{}}}", text(&song["title"])), &text(&song["id"]))
         })
     }
-}
-
-#[track_caller]
-pub fn text(value: &Value) -> String {
-    value.as_str().expect("a text").to_owned()
-}
-
-#[track_caller]
-pub fn list(value: &Value) -> Vec<Value> {
-    value.as_array().expect("a list").clone()
-}
-
-/// The titles or names in a list, with spaces between them.
-#[track_caller]
-pub fn names(value: &Value) -> String {
-    list(value)
-        .iter()
-        .map(|it| text(it.get("title").unwrap_or(&it["name"])))
-        .collect::<Vec<_>>()
-        .join(" ")
 }

@@ -166,7 +166,7 @@ async fn album_artists_are_listed_without_their_article_and_guests_are_not() {
     let home = Home::start(1).await;
     let app = home.olga().await;
     let tags = "TIT2=H|TPE1=The Larks feat. Bo; Owls|TPE2=The Larks|TALB=Dawn|TDRC=1970";
-    home.music.write("The Larks/Dawn/1.wav", &crate::sources::folder::song(8, 90, tags));
+    home.music.write("The Larks/Dawn/1.wav", &crate::music::song(8, 90, tags));
     app.ok("startScan");
     app.scanned(8).await;
     for method in ["getArtists", "getIndexes"] {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::app::{App, Home, list, names, text};
-use crate::sources::folder::PICTURE;
+use crate::music::PICTURE;
 
 #[tokio::test]
 async fn apps_get_smart_playlists_and_artists_as_far_as_they_may_see_them() {

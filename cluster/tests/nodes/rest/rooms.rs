@@ -111,23 +111,3 @@ async fn the_jukebox_drives_the_current_room_under_its_rules() {
     let status = jukebox(&olga, "setGain&gain=0.25");
     assert_eq!(json!([status["gain"], status["currentIndex"]]), json!([0.25, -1]));
 }
-
-#[tokio::test]
-async fn the_same_rewrite_at_every_node_queues_its_songs_once() {
-    let home = Home::start(3).await;
-    let olga = home.olga().await;
-    olga.ok("savePlayQueue?id={A}");
-    let rewrite = olga.with_ids(&home.edit("create", &songs("songId", "ABCD")));
-    let apps = [1, 2, 3].map(|node| olga.at(node));
-    std::thread::scope(|scope| {
-        for app in &apps {
-            scope.spawn(|| app.ok(&rewrite));
-        }
-    });
-    for app in &apps {
-        assert_eq!(home.queue(app), "A B C D");
-        assert_eq!(names(&app.ok("getPlayQueue")["entry"]), "A");
-        assert_eq!(jukebox(app, "start")["playing"], true);
-        assert_eq!(jukebox(app, "stop")["playing"], false);
-    }
-}

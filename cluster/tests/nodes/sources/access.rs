@@ -7,9 +7,9 @@ use jam_proto::wire::v1::{
     ChangeRoomRequest, ConfigureLibraryRequest, LibraryStatusRequest, ScanRequest,
 };
 
-use super::folder::{Music, PICTURE};
 use super::node::skipped;
 use crate::cluster::wait;
+use crate::music::{Music, PICTURE};
 use crate::people::site::{Site, settled};
 
 #[tokio::test]

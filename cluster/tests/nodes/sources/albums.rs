@@ -6,9 +6,9 @@ use jam_proto::wire::log::v1::Credit;
 use jam_proto::wire::v1::ListRequest;
 use jam_proto::wire::v1::catalog_client::CatalogClient;
 
-use super::folder::{Music, PICTURE};
 use super::node::Node;
 use crate::cluster::channel;
+use crate::music::{Music, PICTURE};
 
 #[tokio::test]
 async fn albums_are_neither_split_nor_mixed() {

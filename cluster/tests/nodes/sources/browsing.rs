@@ -10,9 +10,9 @@ use jam_proto::wire::v1::{
 use serde_json::{Value, json};
 use tonic::Status;
 
-use super::folder::{Music, PICTURE};
 use super::node::Node;
 use crate::cluster::channel;
+use crate::music::{Music, PICTURE};
 
 async fn start() -> (Music, Node) {
     let songs = [

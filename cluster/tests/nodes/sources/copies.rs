@@ -2,7 +2,6 @@
 
 use std::os::unix::fs::symlink;
 
-use jam_proto::command::Command;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::library_client::LibraryClient;
@@ -10,9 +9,9 @@ use jam_proto::wire::v1::sources_client::SourcesClient;
 use jam_proto::wire::v1::{CoverReply, CoverRequest, QueueReply, QueueRequest};
 use tonic::Status;
 
-use super::folder::{Music, PICTURE, song};
 use super::node::{Node, skipped, until};
 use crate::cluster::{Cluster, Session, channel, create, wait};
+use crate::music::{Music, PICTURE, song};
 
 pub async fn start(size: usize, music: &Music) -> (Cluster, RoomCode) {
     let mut cluster = Cluster::of_nodes(size, &[]);
@@ -106,41 +105,6 @@ async fn a_cover_that_became_a_link_out_of_the_folder_is_not_served() {
         tonic::Code::NotFound
     );
     cover(&node.address, 1, 60).await.expect("the cached thumbnail");
-}
-
-#[tokio::test]
-async fn eager_renditions_are_made_for_queued_songs_in_the_order_of_the_queue() {
-    let music = Music::new();
-    (1..=3).for_each(|number| music.write(format!("{number}.wav"), &song(number, 20, "")));
-    let (mut cluster, room) = start(1, &music).await;
-    let restart = async |cluster: &mut Cluster, ladder| {
-        cluster.kill(1);
-        cluster.set_flags(1, &[&music.flag(), "--eager-renditions", "--renditions", ladder]);
-        cluster.run(1);
-        cluster.leader().await;
-    };
-    restart(&mut cluster, "none").await;
-    crate::forgetting::add(&cluster, 1, song(4, 1, "")).await;
-    let hash = |item: &u32| blake3::hash(&song(*item, 20, "")).to_string();
-    let mut items = [1, 2, 3];
-    items.sort_by_key(|item| std::cmp::Reverse(hash(item)));
-    let mut session = Session::open(&cluster, 1, 2).await;
-    for item in items {
-        queue(&cluster, &room, item).await.expect("queued");
-        session.surely(&cluster, &room, Command::Pause { entry: None }).await;
-    }
-    // Above the bitrate of these songs, so each is marked as done without encoding.
-    restart(&mut cluster, "320").await;
-    let done = wait("three renditions", async || {
-        let log = cluster.log(1);
-        let done = log.lines().filter(|line| line.contains("transcoded a song"));
-        Some(Vec::from_iter(done.map(str::to_owned))).filter(|done| done.len() >= 3)
-    })
-    .await;
-    assert!(
-        done.len() == 3 && done.iter().zip(&items).all(|(line, item)| line.contains(&hash(item))),
-        "{done:?}"
-    );
 }
 
 #[tokio::test]

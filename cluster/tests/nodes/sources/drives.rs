@@ -15,9 +15,9 @@ use jam_proto::wire::v1::{OpenSessionRequest, QueueRequest};
 
 use super::copies::{queue, start};
 use super::disk::Fault;
-use super::folder::{Music, song};
 use super::node::{Node, scan, skipped, until};
 use crate::cluster::{channel, wait};
+use crate::music::{Music, song};
 use crate::volume::{not_run, succeeds};
 
 /// A node with three songs in the folder `a`, and a room.

@@ -5,17 +5,11 @@ use jam_proto::wire::v1::offline_client::OfflineClient;
 use jam_proto::wire::v1::{DownloadRequest, QueueRequest};
 
 use super::copies::start;
-use super::folder::{Music, song};
 use super::node::{Node, scan};
 use crate::cluster::wait;
 use crate::jam::Jam;
+use crate::music::{Music, edited, song};
 use crate::people::site::settled;
-
-/// The same header, length and first 64 KiB, with a silent end.
-pub fn edited(mut song: Vec<u8>) -> Vec<u8> {
-    song.iter_mut().rev().take(8000).for_each(|byte| *byte = 0);
-    song
-}
 
 #[tokio::test]
 async fn an_edit_replaces_the_copy_and_the_download_and_a_retag_keeps_both() {

@@ -1,7 +1,7 @@
 //! An item keeps its id, whatever happens to its file.
 
-use super::folder::{Music, song};
 use super::node::Node;
+use crate::music::{Music, song};
 
 #[tokio::test]
 async fn an_id_and_its_date_survive_retags_moves_swaps_and_new_encodings() {

@@ -1,24 +1,18 @@
 //! Songs that take long to prepare.
 
-use bytes::Bytes;
-use futures_util::stream;
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::ids::{RoomCode, SessionId};
-use jam_proto::limits::CHUNK_BYTES_MAX;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
-use jam_proto::wire::v1::songs_client::SongsClient;
-use jam_proto::wire::v1::{
-    HaveRequest, OpenSessionRequest, Preparation, QueueRequest, UploadChunk, UploadStart,
-};
+use jam_proto::wire::v1::{OpenSessionRequest, Preparation, QueueRequest};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::disk::Fault;
-use super::folder::Music;
 use super::node::Node;
+use crate::calls::figure;
 use crate::cluster::{channel, wait};
-use crate::figures::figure;
+use crate::music::Music;
 
 async fn metrics(node: &Node) -> String {
     let mut stream = TcpStream::connect(&node.address).await.expect("a node");
@@ -72,31 +66,4 @@ async fn a_slow_copy_is_answered_with_progress_until_its_song_is_queued() {
     let sounded = |name: &str| figure(&page, &format!("jam_choice_to_sound_seconds_{name}"));
     assert_eq!(sounded("count{outcome=\"sounded\"}"), Some(1.0), "{page}");
     assert_eq!(sounded("bucket{outcome=\"sounded\",le=\"1\"}"), Some(0.0), "{page}");
-}
-
-#[tokio::test]
-async fn a_long_song_is_accepted_with_its_exact_length_and_measured_afterwards() {
-    const PACKETS: usize = 70_000;
-    let music = Music::new();
-    music.put("1.wav", 1, "");
-    let node = Node::start(&[&music.flag()]).await;
-    // Half an hour of silence in MPEG-1 layer III.
-    let song = [&[0xff_u8, 0xfb, 0x10, 0xc0][..], &[0_u8; 100][..]].concat().repeat(PACKETS);
-    let id = blake3::hash(&song).as_bytes().to_vec();
-    let start = UploadStart { id: id.clone(), bytes: song.len() as u64, ..UploadStart::default() };
-    let mut chunks = vec![UploadChunk { start: Some(start), data: Bytes::new() }];
-    for data in song.chunks(CHUNK_BYTES_MAX) {
-        chunks.push(UploadChunk { start: None, data: Bytes::copy_from_slice(data) });
-    }
-    let songs = SongsClient::new(channel(&node.address));
-    let upload = async || songs.clone().upload(stream::iter(chunks.clone())).await.ok();
-    let track = wait("the upload", upload).await.into_inner().track.expect("a track");
-    assert_eq!((track.frames, track.estimated), (PACKETS as u64 * 1152, true));
-    assert!(track.loudness.is_some_and(|it| it.true_peak > 0), "{track:?}");
-
-    let measured = wait("the measurement", async || {
-        let have = songs.clone().have(HaveRequest { id: id.clone() }).await.ok()?;
-        have.into_inner().track.filter(|track| !track.estimated)
-    });
-    assert_eq!(measured.await.loudness, None);
 }

@@ -6,12 +6,11 @@ use std::fs;
 use jam_proto::level::FeatureLevel;
 use serde_json::Value;
 
-use super::edits::edited;
-use super::folder::{Music, song};
 use super::node::{scan, until};
 use crate::cluster::{Cluster, wait};
 use crate::hosting::host::{Home, Host, text};
 use crate::jam::{Jam, Ran};
+use crate::music::{Music, edited, song};
 
 /// Its title is the name of its file.
 fn put(home: &Home, path: &str, sound: u32) {
@@ -167,28 +166,6 @@ async fn with_copies(music: &Music, level: &str) -> (Cluster, Jam) {
 fn copies(jam: &Jam) -> BTreeMap<String, String> {
     let songs = jam.lines(&["songs"]);
     songs.iter().map(|it| (text(&it["id"]).into(), text(&it["track"]).into())).collect()
-}
-
-#[tokio::test]
-async fn a_doubled_library_merges_after_the_upgrade_except_for_a_differing_copy() {
-    let music = Music::new();
-    let (mut cluster, jam) = with_copies(&music, "--level-max=11").await;
-    let renamed = format!("--music=Musik={}", music.root().display());
-    cluster.set_flags(1, &[&renamed, "--level-max=11"]);
-    cluster.run(1);
-    until(&cluster.address(1), |status| status.items == 8).await;
-    jam.done(&["like", "song-5", "--user=bob"]).await;
-    let mut expected = copies(&jam);
-    cluster.kill(1);
-
-    cluster.set_flags(1, &[&renamed]);
-    cluster.run(1);
-    until(&cluster.address(1), |status| status.items == 5).await;
-    expected.retain(|id, _| !["song-5", "song-6", "song-7"].contains(&id.as_str()));
-    assert_eq!(copies(&jam), expected);
-    assert_eq!(jam.done(&["likes", "--user=bob"]).await["id"], "song-1");
-    jam.done(&["like", "song-6", "--user=cat"]).await;
-    assert_eq!(jam.done(&["likes", "--user=cat"]).await["id"], "song-2");
 }
 
 #[tokio::test]

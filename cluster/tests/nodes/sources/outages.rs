@@ -3,9 +3,9 @@
 use jam_proto::wire::v1::LibraryStatus;
 
 use super::disk::Fault;
-use super::folder::Music;
 use super::node::{Node, skipped, until};
 use crate::cluster::Cluster;
+use crate::music::Music;
 
 fn two_songs(sound: u32) -> Music {
     let music = Music::new();
@@ -32,35 +32,6 @@ async fn an_unmounted_or_unreadable_folder_changes_no_item() {
         "{status:?}"
     );
     assert_eq!(node.items(), before);
-}
-
-#[tokio::test]
-async fn a_hung_folder_holds_up_neither_the_start_nor_another_source() {
-    let (hung, other) = (two_songs(1), two_songs(3));
-    let flag = format!("--music=other={}", other.root().display());
-    let node = Node::start_with(Fault::Hangs(hung.root()), &[&hung.flag(), &flag]).await;
-    until(&node.address, |status| status.items == 2).await;
-    node.disk.set(Fault::None);
-    until(&node.address, |status| status.items == 4).await;
-
-    node.disk.set(Fault::Hangs(hung.root()));
-    let status = node.scan().await;
-    assert_eq!((status.items, status.missing), (4, 0));
-    assert!(
-        !status.sources[1].online && status.sources[1].problem.contains("does not respond"),
-        "{status:?}"
-    );
-}
-
-#[tokio::test]
-async fn a_scan_passes_a_hung_subfolder() {
-    let music = two_songs(1);
-    let node = Node::start(&[&music.flag()]).await;
-    music.put("c/3.wav", 3, "");
-    node.disk.set(Fault::Hangs(music.path("b")));
-    let status = node.scan().await;
-    assert_eq!((status.items, status.missing), (3, 0));
-    assert!(skipped(&status)["b"].contains("does not respond"), "{status:?}");
 }
 
 #[tokio::test]

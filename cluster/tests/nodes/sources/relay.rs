@@ -6,9 +6,9 @@ use std::net::TcpStream;
 use std::process::Command;
 
 use super::copies::{queue, start};
-use super::folder::{Music, song};
 use super::node::{Node, until};
 use crate::cluster::wait;
+use crate::music::{Music, song};
 
 struct Answer {
     status: u16,

@@ -12,10 +12,10 @@ use jam_proto::wire::v1::MixesRequest;
 use jam_proto::wire::v1::radio_client::RadioClient;
 
 use super::disk::Fault;
-use super::folder::{Music, song};
 use super::node::{Node, skipped, until};
 use crate::cluster::{Cluster, channel};
 use crate::jam::Ran;
+use crate::music::{Music, song};
 
 #[tokio::test]
 async fn an_untidy_folder_is_indexed_once_and_a_rescan_reads_and_proposes_nothing() {

@@ -8,9 +8,9 @@ use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_world::World;
 
 use super::copies::{queue, start};
-use super::folder::{Music, song};
 use super::node::{scan, until};
 use crate::cluster::{Cluster, Session, create, wait};
+use crate::music::{Music, song};
 use crate::volume::Volume;
 
 const MIB: u64 = 1 << 20;

@@ -3,43 +3,29 @@
 use std::fs;
 use std::process::Command;
 
-use futures_util::future::join_all;
-use jam_proto::wire::v1::songs_client::SongsClient;
-use jam_proto::wire::v1::{UploadChunk, UploadStart};
-
 use super::site::{
-    CACHE_BYTES, SECRET, Store, expect_problems, expect_small_caches, fetch, file, id, metric,
-    set_home, song, song_file, until,
+    SECRET, Store, expect_problems, expect_small_caches, file, metric, set_home, until,
 };
+use crate::calls::upload;
 use crate::cluster::{Cluster, wait};
 use crate::following::Listener;
-use crate::forgetting::add;
-use crate::jam::{Jam, Ran};
+use crate::jam::Ran;
 use crate::members::expect_voters;
+use crate::stored_songs::{fetch, id, refused_upload, song, song_file};
 
 const ORIGINALS: &str = "--renditions=none";
 /// Ten times the cache.
 const SONGS: u32 = 11;
 
-/// The message with which a node refuses a new song.
-async fn refused_upload(cluster: &Cluster, node: usize) -> String {
-    let data = super::wav(4000);
-    let (id, bytes) = (blake3::hash(&data).as_bytes().to_vec(), data.len() as u64);
-    let start = UploadStart { id, bytes, offset: 0, file_name: "new.wav".to_owned() };
-    let chunks = futures_util::stream::iter([
-        UploadChunk { start: Some(start), ..UploadChunk::default() },
-        UploadChunk { start: None, data: data.into() },
-    ]);
-    let uploaded = SongsClient::new(cluster.channel(node)).upload(chunks).await;
-    uploaded.expect_err("a refusal").message().to_owned()
-}
-
-async fn move_to_the_store_and_back(store: Store) {
+#[tokio::test]
+#[ignore = "needs MinIO, and waits for timeouts while it hangs"]
+async fn a_collection_ten_times_the_cache_moves_to_minio_and_back() {
+    let store = Store::minio().await;
     let (mut cluster, jam) = store.cluster(3, &[ORIGINALS]).await;
-    add(&cluster, 1, song(0)).await;
+    upload(&cluster, 1, song(0)).await;
     set_home(&jam, "store").await;
     for number in 1..SONGS {
-        add(&cluster, 2, song(number)).await;
+        upload(&cluster, 2, song(number)).await;
         assert!(store.object(number).exists(), "acknowledged before it was stored");
     }
     expect_small_caches(&cluster, &[1, 2, 3]).await;
@@ -95,17 +81,6 @@ async fn move_to_the_store_and_back(store: Store) {
 }
 
 #[tokio::test]
-async fn a_collection_ten_times_the_cache_moves_to_a_folder_and_back() {
-    move_to_the_store_and_back(Store::folder()).await;
-}
-
-#[tokio::test]
-#[ignore = "needs MinIO, and waits for timeouts while it hangs"]
-async fn a_collection_ten_times_the_cache_moves_to_minio_and_back() {
-    move_to_the_store_and_back(Store::minio().await).await;
-}
-
-#[tokio::test]
 async fn a_voter_with_another_store_or_none_is_noticed_and_acknowledges_nothing() {
     let (store, other) = (Store::folder(), Store::folder());
     let (mut cluster, jam) = store.cluster(2, &[ORIGINALS]).await;
@@ -118,7 +93,7 @@ async fn a_voter_with_another_store_or_none_is_noticed_and_acknowledges_nothing(
     cluster.kill(2);
     store.run(&mut cluster, 2);
     set_home(&jam, "store").await;
-    add(&cluster, 1, song(0)).await;
+    upload(&cluster, 1, song(0)).await;
     for flags in [&[other.flag.as_str()][..], &[]] {
         cluster.kill(2);
         for node in [1, 2] {
@@ -146,10 +121,10 @@ async fn damaged_objects_are_replaced_before_eviction_and_never_served() {
     let mut damaged = song(0);
     damaged[5000] ^= 1;
     let is_intact = || fs::read(store.object(0)).is_ok_and(|bytes| bytes == song(0));
-    add(&cluster, 1, song(0)).await;
+    upload(&cluster, 1, song(0)).await;
     until("the leader's check", &|| metric(&cluster, 1, "jam_songs_store_owed") == 0.0).await;
     fs::write(store.object(0), &damaged).expect("writes");
-    add(&cluster, 1, song(1)).await;
+    upload(&cluster, 1, song(1)).await;
     until("the eviction", &|| !song_file(&cluster.data(1), 0).exists()).await;
     assert!(is_intact());
     let (_, refusal) = jam.refusal(&["cluster", "songs", "--lost", &id(0).to_string()]);
@@ -164,59 +139,6 @@ async fn damaged_objects_are_replaced_before_eviction_and_never_served() {
 }
 
 #[tokio::test]
-async fn an_edge_fetches_a_song_once_on_demand_and_its_copy_counts_for_nothing() {
-    let store = Store::folder();
-    let (mut cluster, jam) = store.cluster(1, &[ORIGINALS]).await;
-    add(&cluster, 1, song(0)).await;
-    let edge = cluster.add_edge(&[]).await;
-    add(&cluster, 1, song(1)).await;
-    assert_eq!(metric(&cluster, edge, "jam_songs"), 0.0);
-    assert!(join_all((0..10).map(|_| fetch(&cluster, edge, 1))).await.iter().all(Result::is_ok));
-    assert_eq!(metric(&cluster, edge, "jam_songs_cache_misses_total"), 1.0);
-    add(&cluster, edge, song(2)).await;
-    assert!(song_file(&cluster.data(1), 2).exists(), "acknowledged without the voter");
-
-    set_home(&jam, "store").await;
-    Jam::at(&cluster, &[edge]).done(&["cluster", "settings"]).await;
-    add(&cluster, edge, song(3)).await;
-    assert!(store.object(3).exists(), "acknowledged before it was stored");
-    expect_small_caches(&cluster, &[1, edge]).await;
-    fetch(&cluster, edge, 0).await.expect("from the store, through the voter");
-    store.set_down(true);
-    let refusal = refused_upload(&cluster, edge).await;
-    assert!(refusal.contains("songs can't be added now"), "{refusal}");
-}
-
-#[tokio::test]
-async fn a_backup_has_evicted_songs_and_renditions_and_restores_without_the_store() {
-    let store = Store::folder();
-    let (mut cluster, jam) = store.cluster(1, &["--renditions=96"]).await;
-    set_home(&jam, "store").await;
-    jam.done(&["create", "Friday"]).await;
-    jam.done(&["repeat", "one"]).await;
-    jam.done(&["add", &file(&jam, 0)]).await;
-    until("a rendition", &|| cluster.log(1).contains("transcoded a song")).await;
-    jam.done(&["skip"]).await;
-    for number in 1..4 {
-        jam.done(&["library", "add", &file(&jam, number)]).await;
-    }
-    expect_small_caches(&cluster, &[1]).await;
-    jam.done(&["cluster", "backup", "all.jam", "--songs"]).await;
-    cluster.kill(1);
-    fs::remove_dir_all(cluster.data(1)).expect("its folder");
-    jam.done(&["cluster", "restore", "all.jam", "--data", &cluster.data(1).display().to_string()])
-        .await;
-    cluster.set_flags(1, &[]);
-    cluster.run(1);
-    let jam = Jam::at(&cluster, &[1]);
-    expect_problems(&jam, 1).await;
-    set_home(&jam, "nodes").await;
-    expect_problems(&jam, 0).await;
-    jam.all_ready().await;
-    assert!(metric(&cluster, 1, "jam_songs_bytes") > 3.0 * CACHE_BYTES);
-}
-
-#[tokio::test]
 #[ignore = "a song counts as lost only after a minute"]
 async fn a_song_that_the_store_lacks_is_lost_and_a_deleted_one_leaves_the_store() {
     let store = Store::folder();
@@ -226,7 +148,7 @@ async fn a_song_that_the_store_lacks_is_lost_and_a_deleted_one_leaves_the_store(
     let edge = cluster.add_edge(&[]).await;
     cluster.kill(edge);
     jam.done(&["library", "add", &file(&jam, 0)]).await;
-    add(&cluster, 1, song(1)).await;
+    upload(&cluster, 1, song(1)).await;
     until("the deletion", &|| !store.object(1).exists()).await;
     jam.done(&["library", "add", &file(&jam, 2)]).await;
     until("the eviction", &|| !song_file(&cluster.data(1), 0).exists()).await;
@@ -249,6 +171,6 @@ async fn an_old_object_that_the_log_does_not_know_stays_in_the_store() {
     created.set_modified(std::time::UNIX_EPOCH).expect("an old time");
     store.run(&mut cluster, 1);
     until("the comparison", &|| cluster.log(1).contains("unknown=1")).await;
-    add(&cluster, 1, song(0)).await;
+    upload(&cluster, 1, song(0)).await;
     assert!(object.exists());
 }

@@ -1,20 +1,17 @@
 //! A cluster with small caches, and its song store: a folder or MinIO.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use jam_proto::ids::TrackId;
-use jam_proto::wire::v1::FetchRequest;
-use jam_proto::wire::v1::songs_client::SongsClient;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
+use crate::calls::figure;
 use crate::cluster::{Cluster, wait};
-use crate::figures::figure;
 use crate::jam::{Jam, Ran, Running};
+use crate::stored_songs::{CACHE_BYTES, song, song_file};
 
-pub const CACHE_BYTES: f64 = 1e6;
 pub const SECRET: &str = "dummy-secret";
 
 pub struct Store {
@@ -56,17 +53,11 @@ impl Store {
         store
     }
 
-    /// MinIO hangs. A folder looks like an empty mount point.
+    /// MinIO hangs.
     pub fn set_down(&self, is_down: bool) {
-        let (bucket, away) = (self.folder.path().join("bucket"), self.folder.path().join("away"));
-        if let Some(minio) = &self.minio {
-            let signal = if is_down { Signal::STOP } else { Signal::CONT };
-            kill_process(Pid::from_child(&minio.0), signal).expect("it runs");
-        } else if is_down {
-            fs::rename(&bucket, &away).and_then(|()| fs::create_dir(&bucket)).expect("moves");
-        } else {
-            fs::remove_dir_all(&bucket).and_then(|()| fs::rename(&away, &bucket)).expect("moves");
-        }
+        let minio = self.minio.as_ref().expect("MinIO");
+        let signal = if is_down { Signal::STOP } else { Signal::CONT };
+        kill_process(Pid::from_child(&minio.0), signal).expect("it runs");
     }
 
     pub fn object(&self, number: u32) -> PathBuf {
@@ -90,20 +81,6 @@ impl Store {
     }
 }
 
-/// Just under the size of the cache.
-pub fn song(number: u32) -> Vec<u8> {
-    super::wav(920_000 + 4 * number)
-}
-
-pub fn id(number: u32) -> TrackId {
-    TrackId(*blake3::hash(&song(number)).as_bytes())
-}
-
-pub fn song_file(root: &Path, number: u32) -> PathBuf {
-    let name = id(number).to_string();
-    root.join("songs").join(&name[..2]).join(&name)
-}
-
 /// Writes a song where `jam` runs, and returns the file's name.
 pub fn file(jam: &Jam, number: u32) -> String {
     let name = format!("{number}.wav");
@@ -119,17 +96,6 @@ pub async fn set_home(jam: &Jam, home: &str) {
         (code == 0).then_some(())
     })
     .await;
-}
-
-pub async fn fetch(cluster: &Cluster, node: usize, number: u32) -> Result<(), tonic::Status> {
-    let request = FetchRequest { id: id(number).to_wire(), offset: 0, length: 0 };
-    let mut chunks = SongsClient::new(cluster.channel(node)).fetch(request).await?.into_inner();
-    let mut bytes = Vec::new();
-    while let Some(chunk) = chunks.message().await? {
-        bytes.extend_from_slice(&chunk.data);
-    }
-    assert!(bytes == song(number), "node {node} served wrong bytes");
-    Ok(())
 }
 
 pub fn metric(cluster: &Cluster, node: usize, name: &str) -> f64 {

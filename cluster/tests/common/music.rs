@@ -91,3 +91,9 @@ pub fn song(sound: u32, secs: u32, tags: &str) -> Vec<u8> {
     body.extend(chunk(b"data", &samples));
     chunk(b"RIFF", &body)
 }
+
+/// The same header, length and first 64 KiB, with a silent end.
+pub fn edited(mut song: Vec<u8>) -> Vec<u8> {
+    song.iter_mut().rev().take(8000).for_each(|byte| *byte = 0);
+    song
+}

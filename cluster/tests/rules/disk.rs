@@ -1,0 +1,178 @@
+//! The real disk, as one run of a node has it.
+//!
+//! A test can't end all tasks of a node. It closes the node's disk instead, which releases the
+//! locks and the database, and fails every later call. The folder stays as a SIGKILL leaves it.
+
+use std::ffi::OsString;
+use std::fmt::{self, Debug};
+use std::io;
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::SystemTime;
+
+use jam_world::{Database, Disk, Entries, File, Meta, Open, Stat, World};
+
+use crate::share::Share;
+
+#[derive(Debug)]
+pub struct ProcessDisk {
+    real: Handle<Arc<dyn Disk>>,
+    share: Option<Arc<Share>>,
+    /// The files, locks and databases that were opened through it.
+    handles: Mutex<Vec<Weak<dyn Close>>>,
+}
+
+impl ProcessDisk {
+    pub fn new(share: Option<Arc<Share>>) -> Arc<Self> {
+        let real = Handle(Mutex::new(Some(World::real().disk)));
+        Arc::new(Self { real, share, handles: Mutex::default() })
+    }
+
+    pub fn close(&self) {
+        self.real.close();
+        let handles = self.handles.lock().expect("no panic");
+        handles.iter().filter_map(Weak::upgrade).for_each(|handle| handle.close());
+    }
+
+    fn at(&self, path: &Path) -> io::Result<Arc<dyn Disk>> {
+        if let Some(share) = &self.share {
+            share.wait_while_hung(path);
+        }
+        self.real.opened()
+    }
+
+    fn track<T: Send + 'static>(&self, opened: T) -> Arc<Handle<T>> {
+        let handle = Arc::new(Handle(Mutex::new(Some(opened))));
+        let weak = Arc::downgrade(&handle);
+
+        let mut handles = self.handles.lock().expect("no panic");
+        handles.retain(|handle| handle.strong_count() > 0);
+        handles.push(weak);
+        handle
+    }
+}
+
+macro_rules! delegate {
+    ($($method:ident($($name:ident: $kind:ty),*) -> $result:ty;)*) => {
+        $(fn $method(&self, path: &Path, $($name: $kind),*) -> io::Result<$result> {
+            self.at(path)?.$method(path, $($name),*)
+        })*
+    };
+}
+
+impl Disk for ProcessDisk {
+    delegate! {
+        read() -> Vec<u8>;
+        look() -> Meta;
+        list() -> Vec<(String, Meta)>;
+        entries() -> Vec<(OsString, io::Result<Stat>)>;
+        resolve() -> PathBuf;
+        make_folder() -> ();
+        rename(to: &Path) -> ();
+        remove() -> ();
+        touch(now: SystemTime) -> ();
+        free_bytes() -> u64;
+        rewrite_database() -> ();
+    }
+
+    fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>> {
+        let file = self.at(path)?.open(path, how)?;
+        Ok(self.track(file))
+    }
+
+    fn open_within(&self, root: &Path, path: &Path) -> io::Result<(Arc<dyn File>, Stat)> {
+        self.at(&root.join(path))?.open_within(root, path)
+    }
+
+    fn lock(&self, path: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
+        let Some(lock) = self.at(path)?.lock(path)? else { return Ok(None) };
+        Ok(Some(Box::new(self.track(lock))))
+    }
+
+    fn database(&self, folder: &Path, cache_bytes: u64) -> io::Result<Arc<dyn Database>> {
+        let database = self.at(folder)?.database(folder, cache_bytes)?;
+        Ok(self.track(database))
+    }
+
+    /// The machine never loses power, so a sync would only cost time.
+    fn sync_folder(&self, folder: &Path) -> io::Result<()> {
+        self.look(folder).map(drop)
+    }
+
+    /// A network share reports no changes.
+    fn is_native(&self) -> bool {
+        self.share.is_none()
+    }
+}
+
+/// Something that is open until the process ends.
+struct Handle<T>(Mutex<Option<T>>);
+
+trait Close: Send + Sync {
+    fn close(&self);
+}
+
+impl<T: Send> Close for Handle<T> {
+    fn close(&self) {
+        self.0.lock().expect("no panic").take();
+    }
+}
+
+impl<T: Clone> Handle<T> {
+    fn opened(&self) -> io::Result<T> {
+        let opened = self.0.lock().expect("no panic").clone();
+        opened.ok_or_else(|| io::Error::other("the test has killed this node"))
+    }
+}
+
+impl<T> Debug for Handle<T> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str("Handle")
+    }
+}
+
+impl File for Handle<Arc<dyn File>> {
+    fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        self.opened()?.read_at(buffer, offset)
+    }
+
+    fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        self.opened()?.write_at(bytes, offset)
+    }
+
+    fn len(&self) -> io::Result<u64> {
+        self.opened()?.len()
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.opened().map(drop)
+    }
+
+    fn sync_all(&self) -> io::Result<()> {
+        self.opened().map(drop)
+    }
+}
+
+impl Database for Handle<Arc<dyn Database>> {
+    fn get(&self, key: &[u8]) -> io::Result<Option<Vec<u8>>> {
+        self.opened()?.get(key)
+    }
+
+    fn range(&self, keys: RangeInclusive<Vec<u8>>) -> Entries<'_> {
+        // An iterator would keep the database open.
+        let entries = match self.opened() {
+            Ok(database) => database.range(keys).collect(),
+            Err(error) => vec![Err(error)],
+        };
+        Box::new(entries.into_iter())
+    }
+
+    fn apply(&self, changes: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> io::Result<()> {
+        self.opened()?.apply(changes)
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        self.opened()?.sync()
+    }
+}

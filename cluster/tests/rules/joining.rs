@@ -1,0 +1,171 @@
+//! Machines that join by tokens, and then quit, crash, move and return.
+
+use jam_proto::wire::v1::failover_client::FailoverClient;
+use jam_proto::wire::v1::{LeaveClusterReply, LeaveClusterRequest};
+use serde_json::json;
+use tonic::Request;
+
+use crate::calls::{json_of, status, wait};
+use crate::managed::{Machine, bearer};
+
+const ANN: &[&str] = &["--personal", "--machine-name=ann"];
+const BOB: &[&str] = &["--personal", "--machine-name=bob"];
+const BOB_AS_SERVICE: &[&str] = &["--machine-name=bob"];
+const CAT: &[&str] = &["--personal", "--machine-name=cat"];
+
+/// Three voters. The second one has these flags.
+async fn party(second: &[&str]) -> [Machine; 3] {
+    let ann = Machine::found(ANN).await;
+    let bob = ann.invite(second).await;
+    let cat = ann.invite(CAT).await;
+    for machine in [&ann, &bob, &cat] {
+        expect_three_voters(machine).await;
+    }
+    [ann, bob, cat]
+}
+
+async fn expect_three_voters(machine: &Machine) {
+    wait("three named voters", async || {
+        let mut nodes = machine.nodes().await;
+        nodes.retain(|node| node["survives_loss"] == true && node["ready"] == true);
+        nodes.iter().map(|node| &node["name"]).eq(["ann", "bob", "cat"]).then_some(())
+    })
+    .await;
+}
+
+async fn expect_commit(machine: &Machine) {
+    machine.admin("cluster settings guests 500").await;
+}
+
+async fn leave(machine: &Machine, ends_party: bool) -> LeaveClusterReply {
+    let mut request = Request::new(LeaveClusterRequest { ends_party });
+    let token = format!("Bearer {}", machine.read("data/admin-token").trim());
+    request.metadata_mut().insert("authorization", token.parse().expect("a header"));
+    FailoverClient::new(machine.channel()).leave(request).await.expect("a reply").into_inner()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_leader_and_another_friend_quit_at_once_and_vote_again_on_return() {
+    let [mut ann, mut bob, mut cat] = party(BOB).await;
+    ann.claim().await;
+    ann.admin("cluster transfer 2").await;
+
+    tokio::join!(bob.terminate(), cat.terminate());
+    ann.start(ANN).await;
+    expect_commit(&ann).await;
+    let nodes = ann.nodes().await;
+    assert_eq!(nodes[0]["waits_for"], "two more machines");
+    assert_eq!(nodes[1]["away"], true);
+    assert_eq!(ann.jam.run("cluster check").await.code, 0, "a friend who is away is no error");
+
+    let path = "/web/api/Failover/Show";
+    let login = bearer(&ann.log_in().await["access_token"]);
+    assert_eq!(status(&ann.post(path, "", &json!({})).await), "401");
+    assert_eq!(
+        json_of(&ann.post(path, &login, &json!({})).await)["overview"][0],
+        "The party would not survive the loss of ann: it waits for two more machines."
+    );
+
+    tokio::join!(bob.start(BOB), cat.start(CAT));
+    expect_three_voters(&bob).await;
+    ann.kill();
+    expect_commit(&bob).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_vote_stays_while_the_founder_is_dead_and_moves_when_it_returns() {
+    let [mut ann, mut bob, mut cat] = party(BOB).await;
+    ann.kill();
+    expect_commit(&cat).await;
+    let reply = leave(&cat, false).await;
+    assert!(!reply.is_done && reply.summary.contains("ann would have to be running"), "{reply:?}");
+
+    cat.kill();
+    let nodes = bob.nodes().await;
+    let missing = nodes.iter().filter(|node| node["alive"] == false).map(|node| &node["name"]);
+    assert!(missing.eq(["ann", "cat"]), "names need no quorum: {nodes:?}");
+
+    ann.start(ANN).await;
+    wait("one voter", async || (ann.voters().await == 1).then_some(())).await;
+    bob.kill();
+    expect_commit(&ann).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn ending_the_party_takes_back_the_votes_of_running_and_of_killed_friends() {
+    let [mut ann, mut bob, mut cat] = party(BOB).await;
+    assert!(leave(&ann, true).await.is_done);
+    assert_eq!(ann.voters().await, 1);
+    ann.start(ANN).await;
+    expect_three_voters(&ann).await;
+
+    cat.kill();
+    expect_commit(&ann).await;
+    assert!(leave(&ann, true).await.is_done);
+    bob.kill();
+    ann.start(ANN).await;
+    expect_commit(&ann).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_service_keeps_its_vote_and_a_standby_takes_that_of_a_friend() {
+    let [ann, _service, cat] = party(BOB_AS_SERVICE).await;
+    let reply = leave(&cat, false).await;
+    assert!(!reply.is_done && reply.summary.contains("bob is a jamd service"), "{reply:?}");
+    assert_eq!(ann.voters().await, 3);
+
+    let _standby = ann.invite(&["--personal"]).await;
+    wait("the standby's vote", async || {
+        let votes = ann.nodes().await.into_iter().map(|node| node["role"] != "learner");
+        votes.eq([true, true, false, true]).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_that_is_removed_by_name_leaves_one_voter_and_can_join_again() {
+    let [ann, mut bob, mut cat] = party(BOB).await;
+    cat.kill();
+    let (_, message) = ann.jam.refusal("cluster remove dan --token-file ~/data/admin-token").await;
+    assert!(message.contains("3 (cat)"), "{message}");
+    assert_eq!(ann.admin("cluster remove Cat").await["voters"], json!([1]));
+    bob.kill();
+    expect_commit(&ann).await;
+
+    let identity = cat.read("data/identity.json");
+    cat.refuses(CAT, "get a new token").await;
+    cat.join(&ann, CAT).await;
+    assert_eq!(cat.read("data/removed-3/identity.json"), identity);
+    bob.start(BOB).await;
+    expect_three_voters(&ann).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_tokens_reunite_three_voters_that_have_all_moved() {
+    let mut machines = party(BOB).await;
+    for machine in &mut machines {
+        machine.kill();
+        machine.change_ports();
+    }
+
+    let [ann, bob, cat] = &mut machines;
+    ann.start(ANN).await;
+    bob.join(ann, BOB).await;
+    cat.join(ann, CAT).await;
+    expect_three_voters(cat).await;
+    expect_commit(cat).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_that_joins_at_a_wrong_address_says_so_and_recovers_with_the_right_one() {
+    let first = Machine::found(&[]).await;
+    let mut second = first.neighbor();
+    second.start_without_waiting(&["--join", &first.token().await, "--peer-advertise=127.0.0.1:9"]);
+    second.logs("the leader has not reached this node").await;
+
+    second.start(&[]).await;
+    wait("the leader to reach it", async || {
+        (first.nodes().await[1]["alive"] == true).then_some(())
+    })
+    .await;
+}

@@ -1,0 +1,215 @@
+//! Music folders: hung ones, upgrades, copies and their renditions.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use jam_proto::wire::v1::sources_client::SourcesClient;
+use jam_proto::wire::v1::{LibraryStatus, LibraryStatusRequest, ScanRequest};
+
+use crate::calls::upload;
+use crate::cluster::{Cluster, wait};
+use crate::jam::{Jam, text};
+use crate::music::{Music, edited, song};
+
+const ORIGINALS: &str = "--renditions=none";
+
+async fn until(cluster: &Cluster, holds: impl Fn(&LibraryStatus) -> bool) -> LibraryStatus {
+    wait("a status of the library", async || {
+        let status = SourcesClient::new(cluster.channel(1)).status(LibraryStatusRequest {}).await;
+        Some(status.ok()?.into_inner()).filter(&holds)
+    })
+    .await
+}
+
+async fn scan(cluster: &Cluster) -> LibraryStatus {
+    SourcesClient::new(cluster.channel(1)).scan(ScanRequest::default()).await.expect("a scan");
+    until(cluster, |status| !status.scanning).await
+}
+
+fn two_songs(sound: u32) -> Music {
+    let music = Music::new();
+    music.put("a/1.wav", sound, "");
+    music.put("b/2.wav", sound + 1, "");
+    music
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hung_folder_holds_up_neither_the_start_nor_another_source() {
+    let hung = two_songs(1);
+    let other = two_songs(3);
+    let other_flag = format!("--music=other={}", other.root().display());
+    let mut cluster = Cluster::of_nodes(1, &[&hung.flag(), &other_flag]);
+    let share = cluster.use_share(1);
+    share.hang(hung.root());
+    cluster.run(1);
+    until(&cluster, |status| status.items == 2).await;
+    share.resume();
+    until(&cluster, |status| status.items == 4).await;
+
+    share.hang(hung.root());
+    let status = scan(&cluster).await;
+    assert_eq!((status.items, status.missing), (4, 0));
+    let source = &status.sources[1];
+    assert!(!source.online && source.problem.contains("does not respond"), "{status:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_scan_passes_a_hung_subfolder() {
+    let music = two_songs(1);
+    let mut cluster = Cluster::of_nodes(1, &[&music.flag()]);
+    let share = cluster.use_share(1);
+    cluster.run(1);
+    until(&cluster, |status| !status.scanning).await;
+
+    music.put("c/3.wav", 3, "");
+    share.hang(music.path("b"));
+    let status = scan(&cluster).await;
+    assert_eq!((status.items, status.missing), (3, 0));
+    let skipped = status.sources[0].skipped_files.iter().find(|file| file.path == "b");
+    assert!(skipped.is_some_and(|file| file.reason.contains("does not respond")), "{status:?}");
+}
+
+/// The copy of each song, by id.
+async fn copies(jam: &Jam) -> BTreeMap<String, String> {
+    let songs = jam.rows("songs").await;
+    songs.iter().map(|song| (text(song, "id").into(), text(song, "track").into())).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_doubled_library_merges_after_the_upgrade_except_for_a_differing_copy() {
+    let music = Music::new();
+    (1..=4).for_each(|number| music.write(format!("{number}.wav"), &song(number, 6, "")));
+    let mut cluster =
+        Cluster::start_with_first(1, &[ORIGINALS], &[&music.flag(), "--level-max=11"]).await;
+    until(&cluster, |status| status.items == 4).await;
+
+    // Liked songs are copied.
+    let jam = Jam::at(&cluster, &[1]);
+    for number in 1..=4 {
+        jam.done(&format!("like song-{number} --user=ann")).await;
+    }
+    until(&cluster, |status| status.copied == 4).await;
+
+    // Level 11 takes a renamed source for a new one.
+    cluster.kill(1);
+    music.write("3.wav", &song(3, 6, "TIT2=Retagged"));
+    music.write("4.wav", &edited(song(4, 6, "")));
+    let renamed = format!("--music=Musik={}", music.root().display());
+    cluster.set_flags(1, &[&renamed, "--level-max=11"]);
+    cluster.run(1);
+    until(&cluster, |status| status.items == 8).await;
+    jam.done("like song-5 --user=bob").await;
+    let mut expected = copies(&jam).await;
+    expected.retain(|id, _| !["song-5", "song-6", "song-7"].contains(&id.as_str()));
+
+    cluster.kill(1);
+    cluster.set_flags(1, &[&renamed]);
+    cluster.run(1);
+    until(&cluster, |status| status.items == 5).await;
+    assert_eq!(copies(&jam).await, expected);
+    assert_eq!(jam.done("likes --user=bob").await["id"], "song-1");
+    jam.done("like song-6 --user=cat").await;
+    assert_eq!(jam.done("likes --user=cat").await["id"], "song-2");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_library_regroups_when_the_feature_level_rises() {
+    let scanned = Music::new();
+    let uploaded = Music::new();
+    for (music, artist, sound) in [(&scanned, "Ann", 1), (&uploaded, "Bob", 3)] {
+        music.put("Side A/1.wav", sound, &format!("TIT2=a|TPE1={artist}|TALB=Record|TRCK=A1"));
+        music.put("Side B/1.wav", sound + 1, &format!("TIT2=b|TPE1={artist}|TALB=Record|TRCK=B1"));
+    }
+    let flags = [ORIGINALS, &scanned.flag()];
+    let mut cluster = Cluster::start_with_first(1, &flags, &["--level-max=11"]).await;
+    let jam = Jam::at(&cluster, &[1]);
+    jam.done("library scan --wait").await;
+    jam.done(&format!("library add '{}'", uploaded.root().display())).await;
+    let search = "search record --type album";
+    let ids = jam.column("id", search).await;
+    assert_eq!(ids.len(), 4);
+
+    cluster.kill(1);
+    cluster.set_flags(1, &[]);
+    cluster.run(1);
+    cluster.wait_for_level().await;
+    wait("two albums", async || (jam.lines(search).await.len() == 2).then_some(())).await;
+    for id in ids {
+        assert_eq!(jam.column("title", &format!("songs --album {id}")).await, ["a", "b"]);
+    }
+}
+
+async fn expect_states(jam: &Jam, wanted: &str) {
+    wait(wanted, async || {
+        let songs = jam.lines("songs").await;
+        let states = Vec::from_iter(songs.iter().filter_map(|song| song["state"].as_str()));
+        (states.join(" ") == wanted).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_copy_budget_evicts_only_what_can_be_copied_again_and_a_backup_says_so() {
+    let music = Music::new();
+    for (sound, name) in (1..).zip(["a", "b", "c", "d"]) {
+        music.write(format!("{name}.wav"), &song(sound, 2, ""));
+    }
+    let mut cluster = Cluster::start(1, &[ORIGINALS, &music.flag()]).await;
+    let jam = Jam::at(&cluster, &[1]);
+    jam.done("create Kitchen").await;
+    expect_states(&jam, "indexed indexed indexed indexed").await;
+    let ids = jam.column("id", "songs").await;
+    jam.done("library source Music --copy all").await;
+    expect_states(&jam, "copied copied copied copied").await;
+
+    // Removing a song drops its copy.
+    jam.done(&format!("library remove {}", ids[0])).await;
+    jam.done("library source Music --restore").await;
+    expect_states(&jam, "copied copied copied copied").await;
+
+    jam.done(&format!("add --item {}", ids[0])).await;
+    music.remove("b.wav");
+    jam.done("library budget 0").await;
+    expect_states(&jam, "copied copied indexed indexed").await;
+
+    let backup = jam.done("cluster backup ~/all.jam --songs").await;
+    assert_eq!([&backup["library_items"], &backup["library_not_contained"]], [4, 2]);
+    cluster.erase(1);
+    jam.done(&format!("cluster restore ~/all.jam --data '{}'", cluster.data(1).display())).await;
+    cluster.run(1);
+    let jam = Jam::at(&cluster, &[1]);
+    expect_states(&jam, "copied copied indexed indexed").await;
+    assert_eq!(jam.column("id", "songs").await, ids);
+}
+
+#[tokio::test(start_paused = true)]
+async fn eager_renditions_are_made_for_queued_songs_in_the_order_of_the_queue() {
+    let music = Music::new();
+    (1..=3).for_each(|number| music.write(format!("{number}.wav"), &song(number, 20, "")));
+    let flags = [&music.flag(), "--eager-renditions"];
+    let mut cluster = Cluster::start_with_first(1, &flags, &[ORIGINALS]).await;
+    until(&cluster, |status| status.items == 3).await;
+    upload(&cluster, 1, song(4, 1, "")).await;
+
+    let hash = |item: &u32| blake3::hash(&song(*item, 20, "")).to_string();
+    let mut items = [1, 2, 3];
+    items.sort_by_key(|item| Reverse(hash(item)));
+    let jam = Jam::at(&cluster, &[1]);
+    jam.done("create Kitchen").await;
+    for item in items {
+        jam.all(&[&format!("add --item song-{item}"), "pause"]).await;
+    }
+
+    // Above the bitrate of these songs, so each is marked as done without encoding.
+    cluster.kill(1);
+    cluster.set_flags(1, &["--renditions=320"]);
+    cluster.run(1);
+    let done = wait("three renditions", async || {
+        let log = cluster.log();
+        let done = log.lines().filter(|line| line.contains("transcoded a song"));
+        Some(Vec::from_iter(done.map(str::to_owned))).filter(|done| done.len() >= 3)
+    })
+    .await;
+    assert_eq!(done.len(), 3, "{done:?}");
+    assert!(done.iter().zip(&items).all(|(line, item)| line.contains(&hash(item))), "{done:?}");
+}
