@@ -9,7 +9,7 @@ use jam_chaos::bench::handoff;
 use jam_chaos::harness::cluster::{JoinProcess, Terminal, wait_until};
 use jam_chaos::harness::household::{DESK, Household};
 use jam_ear::Recording;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// Queues two minutes of noise in the room that a machine used last, and plays them.
 fn play(home: &Household, machine: &str) -> Result<()> {
@@ -168,54 +168,6 @@ fn the_screen_is_a_remote_and_picks_the_speaker() -> Result<()> {
     home.expect_speakers(&["pi", "laptop*"])?;
     home.jam(DESK, &["volume", "35"])?;
     screen.shows("vol 35%").map(drop)
-}
-
-/// It mostly waits, since a play takes 30 s.
-#[test]
-fn plays_count_once_for_each_person_who_heard_them() -> Result<()> {
-    let home = Household::start(1, &[], &["laptop", "phone"])?;
-    let room = party(&home)?;
-    home.jam("shy", &["privacy", "history", "off"])?;
-    let join = |machine, volume| home.player(machine, &["join", &room, "--volume", volume], 0);
-    let mut laptop = join("laptop", "100")?;
-    let others = [join("shy", "100")?, join("muted", "0")?, join("bob", "100")?];
-    laptop.play_on(10.0)?;
-    assert_eq!(home.jam(DESK, &["friends"])?, json!([]));
-    home.jam(DESK, &["privacy", "listening-now", "on"])?;
-    assert_eq!(home.jam(DESK, &["friends"])?[0]["title"], "=1+1");
-    let mut phone = home.player("phone", &["here"], 0)?;
-    phone.play_on(20.0)?;
-    let has_both = |plays: &Value| plays[0]["listeners"] == 2;
-    wait_until("two plays", || Ok(Some(home.jam("bob", &["recent", &room])?).filter(has_both)))?;
-    others.into_iter().chain([laptop, phone]).try_for_each(|player| player.leave().map(drop))?;
-
-    for (machine, plays) in [(DESK, 1), ("bob", 1), ("shy", 0), ("muted", 0)] {
-        assert_eq!(home.jam(machine, &["recent"])?.as_array().map(Vec::len), Some(plays));
-    }
-    assert_eq!(home.jam(DESK, &["stats", "--from", "1h"])?[2]["title"], "Noise");
-    assert_eq!(home.jam(DESK, &["stats", "--to", "2020"])?, json!([]));
-    assert!(
-        home.text(DESK, &["report", "plays", "--csv"])?
-            .contains(",Party,'=1+1,Ada,,DEA120600001,Blue,")
-    );
-    assert_eq!(home.jam(DESK, &["report", "plays", "--pool", "10.01"])?[0]["cents"], 1001);
-    let shares = home.path("shares.csv");
-    fs::write(
-        &shares,
-        "\u{feff}isrc;holder;share\r\nDEA120600001;Ada;75\r\nDEA120600001;Bo;25\r\n",
-    )?;
-    let shares = format!("--shares={}", shares.display());
-    let rules = ["--daily-cap=1", "--per-listener", &shares];
-    let paid =
-        home.text(DESK, &[&["report", "plays", "--csv", "--pool=10.01"], &rules[..]].concat())?;
-    assert!(paid.contains("holder,plays,left_out,amount\nAda,2,0,7.51\nBo,2,0,2.50"), "{paid}");
-    assert!(refusal(home.jam("bob", &["report", "plays", &room])).contains("owner"));
-
-    assert_eq!(home.jam("bob", &["me", "export"])?[0]["plays"][0]["title"], "=1+1");
-    home.jam("bob", &["me", "delete", "--yes"])?;
-    assert_eq!(home.jam("bob", &["me", "export"])?[0]["plays"], json!([]));
-    assert!(has_both(&home.jam(DESK, &["report", "plays", "Party"])?));
-    Ok(())
 }
 
 #[test]

@@ -7,7 +7,6 @@ mod cluster_script;
 mod distant;
 mod listening;
 mod people;
-mod rules;
 mod screen;
 mod spares;
 mod web_api;

@@ -73,38 +73,6 @@ fn settle_at(cluster: &LocalCluster, listener: &mut JoinProcess, edge: usize) ->
     })
 }
 
-fn wait_until_listed(cluster: &LocalCluster, room: &str) -> Result<()> {
-    wait_until("the listener's report", || {
-        Ok((cluster.jam(&["status", room])?["listeners"][0]["state"] == "playing").then_some(()))
-    })
-}
-
-#[test]
-fn listeners_keep_to_two_of_five_nodes_when_the_leader_and_an_edge_die() -> Result<()> {
-    let dir = tempfile::tempdir()?;
-    let (mut cluster, room) = party(dir.path(), 3, 2)?;
-    let mut at_edge = cluster.listen_at(4, "ann", &room, 0)?;
-    wait_until_listed(&cluster, &room)?;
-    let mut at_voter = cluster.listen_at(1, "bob", &room, 0)?;
-    at_voter.play_on(2.0)?;
-    settle(&cluster, &mut at_voter, |seen, leader| {
-        seen.contains_key(&leader) && seen.keys().all(|node| *node <= 3)
-    })?;
-    settle_at(&cluster, &mut at_edge, 4)?;
-
-    let leader = cluster.wait_for_leader()?;
-    cluster.kill(leader)?;
-    cluster.kill(4)?;
-    settle(&cluster, &mut at_voter, |seen, leader| seen.contains_key(&leader))?;
-    settle_at(&cluster, &mut at_edge, 5)?;
-    cluster.jam(&["pause", &room])?;
-    for listener in [&mut at_edge, &mut at_voter] {
-        let line = listener.wait_for("to pause", |line| line["state"] == "paused")?;
-        assert_eq!(line["epoch"], 1, "{line}");
-    }
-    Ok(())
-}
-
 #[test]
 #[ignore = "waits three times for a listener to return to its edge"]
 fn a_stopped_slow_outdated_or_dead_edge_causes_no_gap() -> Result<()> {

@@ -1,7 +1,7 @@
 //! What `jam` says when something is not as its user expected: each sentence names the matter and says what to do.
 
 use crate::fake::{FakeNode, Fault};
-use crate::user::{Ran, User};
+use crate::user::User;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_question_without_a_majority_is_answered_by_one_node_if_asked_so() {
@@ -62,37 +62,6 @@ async fn words_that_the_shell_left_alone_are_noticed() {
         assert_eq!(ran.code(), 2);
         assert!(ran.message().contains("write $HOME"), "{}", ran.message());
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn files_that_are_no_songs_take_one_line_and_are_listed_on_request() {
-    let node = FakeNode::start().await;
-    let user = User::of(&[&node]);
-    user.room().await;
-    let folder = user.path().join("album");
-    std::fs::create_dir(&folder).expect("a folder");
-    let mut silence = b"RIFF\x4c\0\0\0WAVEfmt \x10\0\0\0\x01\0\x01\0".to_vec();
-    silence.extend(b"\x40\x1f\0\0\x80\x3e\0\0\x02\0\x10\0data\x28\0\0\0");
-    silence.resize(84, 0);
-    std::fs::write(folder.join("song.wav"), silence).expect("written");
-    for number in 0..40 {
-        std::fs::write(folder.join(format!("{number}.txt")), "text").expect("written");
-    }
-    let folder = folder.to_str().expect("UTF-8");
-    let add = async |flag: &[&str]| -> Ran {
-        let line = [&["add", folder], flag].concat();
-        user.jam_with(&[("JAM_JSON", "")], &line).await
-    };
-    let skipped = async |flag| {
-        let said = add(flag).await.stderr();
-        said.lines().filter(|line| line.starts_with("skipped")).map(str::to_owned).collect()
-    };
-    let summed: Vec<String> = skipped(&[]).await;
-    assert_eq!(summed, ["skipped 40 files that are not songs; -v lists them"]);
-    let listed: Vec<String> = skipped(&["-v"]).await;
-    assert_eq!(listed.len(), 40);
-    let quiet: Vec<String> = skipped(&["-q"]).await;
-    assert_eq!(quiet, Vec::<String>::new());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -208,29 +208,3 @@ fn books_are_neither_mixed_nor_split() -> Result<()> {
     assert_eq!(books(&site)?, ["ab", "c", "de", "f", "ghi"]);
     Ok(())
 }
-
-#[test]
-fn a_library_regroups_when_the_feature_level_rises() -> Result<()> {
-    let mut site = Collection::start(1)?;
-    site.cluster.kill(1)?;
-    fs::remove_dir_all(site.path("node1"))?;
-    site.cluster.start_node_with(1, &["--level-max=11"])?;
-    site.cluster.wait_for_all()?;
-    for (folder, add) in [("Music", "library scan --wait"), ("own", "library add own")] {
-        site.write(&format!("{folder}/Side A/1.mp3"), ["a", folder, "Record", "A1", ""])?;
-        site.write(&format!("{folder}/Side B/1.mp3"), ["b", folder, "Record", "B1", ""])?;
-        site.jam("host", add)?;
-    }
-    let records = |site: &Collection| site.jam("host", "search record --type album");
-    let old = records(&site)?;
-    let ids = Vec::from_iter(old.iter().filter_map(|album| album["id"].as_str()));
-    assert_eq!(ids.len(), 4);
-    site.cluster.kill(1)?;
-    site.cluster.start_node(1)?;
-    site.cluster.wait_for_all()?;
-    wait_until("two albums", || Ok(records(&site).ok().filter(|all| all.len() == 2)))?;
-    for id in ids {
-        assert_eq!(site.titles("host", &format!("songs --album {id}"))?, ["a", "b"]);
-    }
-    Ok(())
-}

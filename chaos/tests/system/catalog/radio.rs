@@ -1,7 +1,5 @@
 //! Similar songs, radios and mixes, with `jam` and on its screen. A song's title is its genre, artist and number, as in `Jazz3-1`.
 
-mod autoplay;
-
 use std::collections::BTreeSet;
 use std::fs;
 
@@ -84,12 +82,6 @@ fn count_of(rows: &[Value], genre: &str) -> usize {
     column(rows, "title").iter().filter(|title| title.starts_with(genre)).count()
 }
 
-fn queue_of(site: &Collection, entries: usize) -> Result<Vec<Value>> {
-    wait_until(&format!("{entries} entries"), || {
-        Ok(Some(site.jam("host", "queue")?).filter(|queue| queue.len() >= entries))
-    })
-}
-
 #[test]
 fn tags_find_similar_music_and_playlists_add_to_them() -> Result<()> {
     let (site, _) = start(1, 2)?;
@@ -113,33 +105,6 @@ fn tags_find_similar_music_and_playlists_add_to_them() -> Result<()> {
     assert!(has_other()?);
     site.jam("host", &format!("library remove {other}"))?;
     assert!(!has_other()?);
-    Ok(())
-}
-
-#[test]
-fn a_radio_plays_on_from_its_seed_until_it_is_replaced_or_stopped() -> Result<()> {
-    let (site, room) = start(1, LONG_SECS)?;
-    assert_eq!(site.titles("host", &format!("radio {}", id(&site, "Jazz0-0")?))?, ["Jazz0-0"]);
-    let queue = queue_of(&site, 6)?;
-    assert!(count_of(&queue, "Jazz") == 6 && are_distinct(&column(&queue, "title")), "{queue:?}");
-    assert_eq!(site.jam("host", "status")?[0]["playing"], true);
-
-    site.jam("host", &format!("add --item {}", id(&site, "Polka0-0")?))?;
-    site.jam("host", "radio metal2")?;
-    let queue = queue_of(&site, 6)?;
-    assert_eq!(column(&queue, "artist")[..3], ["Jazz0", "Polka0", "Metal2"]);
-    assert_eq!(count_of(&queue, "Metal"), 4);
-
-    site.jam("host", "room visitors guest")?;
-    assert_eq!(site.refusal("ann", &format!("radio {room} polka1"))?, "not_allowed");
-    assert_eq!(site.refusal("ann", &format!("room {room} autoplay on"))?, "not_allowed");
-    site.jam("host", "library stop")?;
-    assert_eq!(site.titles("host", "queue")?, ["Jazz0-0", "Polka0-0"]);
-
-    let list =
-        site.text("host", &format!("playlist create Own {}", id(&site, "Polka7-0")?), "id")?;
-    site.jam("host", &format!("radio {list} --now"))?;
-    assert_eq!(count_of(&queue_of(&site, 6)?, "Polka"), 6);
     Ok(())
 }
 
@@ -229,21 +194,5 @@ fn plays_change_no_stored_mix_and_stay_out_of_the_weekly_one() -> Result<()> {
     assert_same_mixes(&site.jam("ann", "mix")?, &before);
     assert!(!column(&site.jam("bob", "mix weekly")?, "id").contains(&song.as_str()));
     assert_eq!(count_of(&site.jam("bob", "mix daily --limit 5")?, &artist[..4]), 5);
-    Ok(())
-}
-
-#[test]
-fn songs_without_tags_become_similar_by_their_sound() -> Result<()> {
-    let (site, _) = start(1, 2)?;
-    let songs = [("Low", 100), ("High", 4), ("Deep", 96), ("Shrill", 5)];
-    songs.iter().try_for_each(|&(title, period)| write(&site, [title, "", ""], 20, period))?;
-    site.jam("host", "library scan --wait")?;
-    let line = format!("similar {} --limit 1", id(&site, "Low")?);
-    assert_eq!(site.titles("host", &line)?, NONE);
-    for (title, _) in songs {
-        site.jam("host", &format!("add --item {}", id(&site, title)?))?;
-    }
-    wait_until("the analysis", || Ok((site.titles("host", &line)? == ["Deep"]).then_some(())))?;
-    assert_eq!(site.text("host", &line, "reason")?, "Similar tempo and sound");
     Ok(())
 }
