@@ -125,6 +125,23 @@ cargo_tool() {
     cargo install --locked --debug --root "$root" "$1@$2" >&2 || die "could not install $1"
 }
 
+need_nextest() { cargo_tool cargo-nextest 0.9.132; }
+need_cargo_deny() { cargo_tool cargo-deny 0.19.0; }
+need_protobufjs() { node_packages protobufjs@7.5.4; }
+
+need_linters() {
+    node_packages @biomejs/biome@2.6.11 @types/node@20.19.0 typescript@5.9.3
+    need_protobufjs
+    python_packages mypy==2.5.0 ruff==0.17.8
+}
+
+# Other people's Subsonic clients and server.
+need_subsonic_software() {
+    python_packages py-opensonic==10.4.1 jsonschema==4.26.0 rfc3339-validator==0.1.4
+    python_packages supysonic==0.7.9 waitress==3.0.2
+    node_packages subsonic-api@3.3.1
+}
+
 # The release whose lints and formatting the tree satisfies. Other releases have other lints, so theirs only warn.
 checked_rust=1.95
 is_checked_rust() { [[ $(rustc --version) = "rustc $checked_rust."* ]]; }

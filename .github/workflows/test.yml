@@ -2,11 +2,12 @@ name: test
 on:
   push: { branches: [main] }
   pull_request:
-  schedule: [{ cron: "17 2 * * 0" }]
+  # The real-time tier runs every night, and --full once a week.
+  schedule: [{ cron: "17 2 * * *" }, { cron: "17 4 * * 0" }]
   workflow_dispatch:
 permissions: { contents: read }
 concurrency:
-  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.event.schedule }}-${{ github.ref }}
   cancel-in-progress: true
 defaults: { run: { shell: bash } }
 env:
@@ -47,7 +48,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [sim compute, unit, processes, app, daily, subsonic eavesdrop scenarios, realtime]
+        stages: [compute unit sim-short journeys app-journey, processes, app, daily, subsonic eavesdrop, plans sim]
     runs-on: ubuntu-24.04
     # The tests need Debian 12, root, namespaces and loop devices.
     container: { image: "rust:1.95.0-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
@@ -59,8 +60,22 @@ jobs:
       - run: tar -xf build.tar && rm build.tar
       - run: scripts/test --built ${{ matrix.stages }}
 
+  realtime:
+    if: github.event.schedule == '17 2 * * *' || github.event_name == 'workflow_dispatch'
+    needs: build
+    runs-on: ubuntu-24.04
+    container: { image: "rust:1.95.0-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/prepare
+      - uses: actions/download-artifact@v4
+        with: { name: test-build }
+      - run: tar -xf build.tar && rm build.tar
+      # Exit code 75 means that the runner was too busy to tell. That is no pass either.
+      - run: scripts/test --built --realtime
+
   full:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    if: github.event.schedule == '17 4 * * 0' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     container: { image: "rust:1.95.0-bookworm", options: --init --privileged --shm-size 2g, volumes: ["/dev:/dev"] }
     steps:

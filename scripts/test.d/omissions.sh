@@ -1,5 +1,5 @@
 # What scripts/test did not run, and why.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154
 
 # omitted_stages WHY STAGE...: those of these stages that did not run.
 omitted_stages() {
@@ -20,8 +20,11 @@ ignored_tests() {
 }
 
 omissions() {
-    omitted_stages "not selected" "${ci[@]:?}"
-    omitted_stages "slow, so left to --full" "${full[@]:?}"
+    omitted_stages "not selected" "${first_tier[@]:?}"
+    # The first stage of the other tiers is the build.
+    omitted_stages "run them with --system" "${system_tier[@]:1}"
+    omitted_stages "run them with --realtime" "${realtime_tier[@]:1}"
+    omitted_stages "slow, so left to --full" "${only_full[@]:?}"
     if ! has_finished ignored && { has_finished unit || has_finished compute || has_finished processes || has_finished realtime; }; then
         say "tests of the stage ignored:"
         ignored_tests

@@ -4,10 +4,11 @@
 
 finished_stages() { cat "${logs:?}/order" 2>/dev/null || true; }
 
-failed_stages() {
-    local stage failed=()
-    for stage in $(finished_stages); do ! has_failed "$stage" || failed+=("$stage"); done
-    say "${failed[*]}"
+# stages_where TEST: the finished stages for which this function succeeds.
+stages_where() {
+    local stage found=()
+    for stage in $(finished_stages); do ! "$1" "$stage" || found+=("$stage"); done
+    say "${found[*]}"
 }
 
 # test_times STAGE: the seconds, the stage and the name of each test, from the lines of cargo-nextest and of node --test.
@@ -15,7 +16,7 @@ test_times() {
     sed -nE -e 's/\x1b\[[0-9;]*m//g' \
         -e 's/^ *(PASS|FAIL|LEAK|TIMEOUT) \[ *([0-9.]+)s\] (\([^)]*\) )?(.*)/\2\t\4/p' \
         -e 's/^ *(✔|✖) (.*) \(([0-9.]+)ms\)$/\3e-3\t\2/p' "$logs/$1.log" |
-        awk -F'\t' -v stage="$1" '!seen[$0]++ { printf "%6.1f s  %-10s %s\n", $1, stage, $2 }'
+        awk -F'\t' -v stage="$1" '!seen[$0]++ { printf "%6.1f s  %-12s %s\n", $1, stage, $2 }'
 }
 
 list_slowest_tests() {
@@ -35,7 +36,7 @@ failure_excerpt() {
 
 report() {
     local stage failed
-    failed=$(failed_stages)
+    failed=$(stages_where has_failed)
     say
     for stage in $(finished_stages); do cat "$logs/$stage.result"; done
     row total "$SECONDS" ""

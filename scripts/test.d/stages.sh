@@ -5,87 +5,11 @@ target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 bin=$target/debug
 : "${logs:?}"
 
-# Filters for cargo-nextest. `unit` is whatever the others leave, so every test has exactly one stage.
-realtime='binary(/^(browser|failover|sound)$/) | test(/^cluster_script::the_(walk|demo)_/) | test(/^listening::a_hand_off_/)'
-waiting='binary(/^(commands|nodes|system)$/)'
-# No result of these depends on real time.
-computing='binary(/^(judge|media|model|rules|sim_repeats|simulated|stories)$/) | package(jam-proto) | binary(parts) & test(/^time::/)'
+. scripts/test.d/tiers.sh
+. scripts/test.d/packages.sh
 
-need_nextest() { cargo_tool cargo-nextest 0.9.132; }
-need_node() { command -v node >/dev/null || install nodejs; }
-
-need_browser() {
-    command -v chromium >/dev/null || install chromium
-    need_puppeteer
-}
-
-need_fault_tools() {
-    install libfaketime strace
-    [ "$(id -u)" -ne 0 ] || install e2fsprogs mount
-}
-
-need_sound_servers() {
-    install libasound2-plugins pulseaudio-utils
-    unpack_server pipewire-pulse pipewire-bin pipewire-pulse
-    unpack_server wireplumber
-    unpack_server pulseaudio
-}
-
-# Maloja needs Python 3.12, which Debian 12 lacks.
-need_maloja() {
-    local home=$target/tools/maloja
-    [ ! -x "$home/bin/maloja" ] || return 0
-    [ -x "$home/bin/pip" ] || micromamba create -qy -p "$home" -c conda-forge python=3.12 pip ||
-        die "could not install Python 3.12 with micromamba"
-    "$home/bin/pip" install --quiet --disable-pip-version-check malojaserver==3.2.9 || die "pip could not install Maloja"
-}
-
-# prepare STAGE: gets what the stage needs. Stages that are scripts of their own do so themselves.
-prepare() {
-    # The programs of an earlier build need these libraries too.
-    [[ $1 =~ ^(check|format|page)$ ]] || install "${build_packages[@]:?}"
-    case $1 in
-    page) need_node ;;
-    build | only) need_nextest ;;
-    fuzz-targets) install python3 ;;
-    unit | compute) install ffmpeg iproute2 lame python3; need_fault_tools; need_node ;;
-    processes)
-        install age curl dbus-bin dbus-daemon ffmpeg git iproute2 python3 xz-utils
-        need_fault_tools
-        need_node
-        unpack_server caddy
-        unpack_server nginx
-        unpack_server pebble
-        ;;
-    app | daily) install ffmpeg iproute2 libfaketime python3; need_browser; need_oidc_provider; unpack_server nginx ;;
-    scenarios | all-scenarios | planted) install ffmpeg iproute2 python3; need_fault_tools ;;
-    realtime) install curl ffmpeg iproute2; need_browser; need_sound_servers ;;
-    web) install ffmpeg hyperrogue-music iproute2; need_browser ;;
-    speakers)
-        install ffmpeg gstreamer1.0-alsa gstreamer1.0-plugins-base gstreamer1.0-plugins-good iproute2 python3
-        unpack_server gmediarender
-        unpack_server snapclient
-        unpack_server snapserver
-        python_packages numpy==2.2.6
-        ;;
-    maloja) install ffmpeg iproute2 python3; need_maloja ;;
-    live) install ffmpeg iproute2 python3; need_browser; python_packages numpy==2.2.6 ;;
-    live-sources)
-        prepare live
-        install pulseaudio-utils
-        unpack_server icecast2
-        unpack_server pulseaudio
-        unpack_server snapclient
-        ;;
-    ignored)
-        prepare web
-        need_sound_servers
-        install curl python3
-        unpack_server snapclient
-        unpack_server snapserver
-        ;;
-    esac
-}
+# Tells a test that has failed from a machine that was too busy for it.
+witness=(python3 -B "$PWD/scripts/test.d/witness.py")
 
 # find_isolation [--online]: sets `isolate` to the words that give a test its own network. Where this user may not make one,
 # tests share the machine's, and ask the kernel for free ports.
@@ -94,13 +18,23 @@ find_isolation() {
     "${isolate[@]}" true 2>/dev/null || isolate=(env)
 }
 
-# tests [--online] ARGUMENT...: runs the executables that a build has listed, without taking cargo's lock.
+# tests [--online] [--witnessed] ARGUMENT...: runs the executables that a build has listed, without taking cargo's lock.
 tests() {
     local runner
-    need_nextest
     if [ "${1:-}" = --online ]; then find_isolation --online; shift; else find_isolation; fi
-    runner="target.$(rustc --print host-tuple).runner=[$(printf '"%s",' "${isolate[@]}")]"
-    cargo nextest run --config "$runner" --binaries-metadata "${executables:-$target/tests.json}" "$@"
+    runner=("${isolate[@]}")
+    if [ "${1:-}" = --witnessed ]; then runner=("${witness[@]}" "${runner[@]}"); shift; fi
+
+    cargo nextest run --config "target.$(rustc --print host-tuple).runner=[$(printf '"%s",' "${runner[@]}")]" \
+        --binaries-metadata "${executables:-$target/tests.json}" "$@"
+}
+
+# expect_listed FILE: a test that was renamed would otherwise move to another tier unnoticed.
+expect_listed() {
+    local found missing
+    found=$(cargo nextest list --binaries-metadata "$target/tests.json" --color never --message-format oneline -E "$(listed_filter "$1")")
+    missing=$(listed_tests "$1" | awk '{ print $2 }' | grep -vxFf <(awk '{ print $2 }' <<<"$found") || true)
+    [ -z "$missing" ] || die "scripts/test.d/$1 names tests that do not exist: $missing"
 }
 
 # suites JOBS FILE...: runs browser suites, so many at a time. Each prints its output when it has ended.
@@ -119,6 +53,7 @@ skip() {
     ! is_on "${CI:-}" || die "CI must run $1"
 }
 
+stage_packages() { prepare "${stages[@]:?}"; }
 stage_check() { scripts/check --no-clippy; }
 stage_format() { check_format; }
 stage_page() { node --test --test-reporter=spec chaos/tests/page/*.test.js; }
@@ -155,9 +90,15 @@ use_dist() {
 }
 
 simulate() { "$bin/jam-chaos" sim --seeds "$1" --profile hell --keep "$target/sim" "${@:2}"; }
+
+stage_sim_short() {
+    "$bin/jam-chaos" sim --failovers --seeds 0..3
+    "$bin/jam-chaos" sim --outages --seeds 0,2
+}
+
 stage_sim() {
     simulate 5..8
-    "$bin/jam-chaos" sim --outages --seeds 0..9,1013
+    "$bin/jam-chaos" sim --outages --seeds 1,3..9,1013
     "$bin/jam-chaos" sim --live --seeds 0..3
     "$bin/jam-chaos" sim --schedules --seeds 0..11
 }
@@ -168,18 +109,32 @@ stage_seeds() {
     "$bin/jam-chaos" sim --outages --seeds 10..209
     "$bin/jam-chaos" sim --live --seeds 4..43
     "$bin/jam-chaos" sim --schedules --seeds 12..131
+    "$bin/jam-chaos" sim --failovers --seeds 4..103
     simulate 1..20 --twice --edges 2
     simulate 21..40 --twice --edges 2 --store
 }
 
-stage_compute() { tests --profile compute -E "$computing"; }
-stage_unit() { tests --test-threads $(($(nproc) + 1)) -E "not ($realtime | $waiting | $computing)"; }
+stage_compute() { tests --profile compute -E "$compute_tests"; }
+stage_plans() { tests --profile compute -E "$plan_tests"; }
 stage_doc() { cargo test --locked --workspace --doc --no-fail-fast; }
-stage_processes() { tests --test-threads $((3 * $(nproc))) -E "($waiting) - ($realtime)"; }
-stage_realtime() { tests --online --test-threads 1 -E "$realtime"; }
+stage_processes() { tests --test-threads $((3 * $(nproc))) -E "$process_tests"; }
+
+stage_unit() {
+    python3 -B scripts/test.d/test_witness.py --quiet
+    tests --test-threads $(($(nproc) + 1)) -E "$unit_tests"
+}
+
+stage_journeys() {
+    expect_listed journeys.txt
+    tests --test-threads $((2 * $(nproc))) -E "$journey_tests"
+}
+
+stage_realtime() {
+    expect_listed realtime.txt
+    tests --online --witnessed --test-threads 1 -E "$realtime_tests"
+}
 
 stage_eavesdrop() {
-    [ "$(id -u)" -ne 0 ] || install iproute2
     if ip netns add "jam-test-$$" 2>/dev/null && ip netns delete "jam-test-$$"; then
         JAM_BIN=$bin scripts/eavesdrop
     else
@@ -187,24 +142,26 @@ stage_eavesdrop() {
     fi
 }
 
-scenario() { "$bin/jam-chaos" run "$@" --seed 1 --keep "$target/chaos"; }
+# A scenario that has broken a promise has failed on any machine. Exit code 2 means inconclusive.
+scenario() { "${witness[@]}" --only-exit 2 "$bin/jam-chaos" run "$@" --seed 1 --keep "$target/chaos"; }
 
 stage_scenarios() {
-    local possible name
-    scenario ci
+    local possible name not_passed=()
+    scenario ci || not_passed+=(ci)
     if unshare --map-root-user --net true 2>/dev/null; then
-        scenario household
+        scenario household || not_passed+=(household)
     else
         skip "jam-chaos run household" "needs user namespaces"
     fi
     possible=$("$bin/jam-chaos" doctor)
     for name in power rot; do
         if grep -q "^$name *yes" <<<"$possible"; then
-            scenario "$name" --for 12
+            scenario "$name" --for 12 || not_passed+=("$name")
         else
             skip "jam-chaos run $name" "$(sed -n "s/^$name *no *//p" <<<"$possible")"
         fi
     done
+    [ ${#not_passed[@]} -eq 0 ] || die "these scenarios did not pass: ${not_passed[*]}"
 }
 
 # The packages with uncommitted changes or, in a clean tree, those of the last commit.
@@ -219,14 +176,7 @@ changed_packages() {
 
 stage_changed() {
     local package filter='binary(stories)'
-    prepare build
-    for package in $(changed_packages); do
-        filter+=" | package(=$package)"
-        case $package in
-        jam-audio | jam-client) install ffmpeg lame ;;
-        jam-bridge | jam-files | jam-podcasts | jam-sender) install ffmpeg ;;
-        esac
-    done
+    for package in $(changed_packages); do filter+=" | package(=$package)"; done
     # `-p` would select other features and rebuild the dependencies.
     cargo nextest run --locked --workspace --lib --test stories --status-level slow -E "$filter"
 }
@@ -244,7 +194,14 @@ stage_ignored() {
 }
 
 stage_web() { tests --online --profile ignored --run-ignored all -E 'binary(browser) | test(/^web_(api|core)::/)'; }
-stage_app() { suites "$(nproc)" chaos/tests/app/*.test.js; }
+stage_app_journey() { suites 1 "$browser_journey"; }
+
+stage_app() {
+    local files
+    mapfile -t files < <(printf '%s\n' chaos/tests/app/*.test.js | grep -vxF "$browser_journey")
+    suites "$(nproc)" "${files[@]}"
+}
+
 stage_daily() { suites 1 chaos/tests/app/daily/*.test.js; }
 stage_subsonic() { JAM_BIN=$bin scripts/test.d/subsonic; }
 stage_views() { JAM_BIN=$bin scripts/test.d/web; }
@@ -264,7 +221,7 @@ stage_maloja() {
 # live_test NAME: runs chaos/tests/live/NAME.py.
 live_test() {
     find_isolation --online
-    JAM_BIN=$bin PYTHONPATH=scripts/bench.d "${isolate[@]}" "${venv:?}/bin/python" -B "chaos/tests/live/$1.py"
+    JAM_BIN=$bin PYTHONPATH=scripts/bench.d "${witness[@]}" "${isolate[@]}" "${venv:?}/bin/python" -B "chaos/tests/live/$1.py"
 }
 
 stage_live() { live_test test_journey; }
@@ -280,7 +237,7 @@ stage_all_scenarios() {
 
 stage_bench() {
     cargo build --locked --workspace --example '*_bench'
-    python_packages numpy==2.2.6
+    need_numpy
     JAM_BIN=$bin "${venv:?}/bin/python" -B -m unittest discover scripts/bench.d
     JAM_BIN=$bin scripts/bench smoke
 }
@@ -307,6 +264,7 @@ stage_manifests() {
 stage_monitoring() { JAM_BIN=$bin scripts/monitoring; }
 stage_package() { JAM_BIN=$bin scripts/package; }
 stage_install() { JAM_BIN=$bin scripts/test.d/install; }
+stage_bare() { scripts/test.d/bare; }
 stage_cross() { scripts/cross macos; scripts/cross aarch64; scripts/cross windows; }
 stage_planted() { scripts/planted; scripts/planted --real; }
 stage_fuzz() { scripts/fuzz 10; }

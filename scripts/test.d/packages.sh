@@ -1,0 +1,87 @@
+# What each stage needs. scripts/test installs all of it in one step, before the first stage.
+# shellcheck shell=bash
+
+# unless_found PROGRAM PACKAGE...: these Debian packages, unless the program has come from elsewhere.
+unless_found() { command -v "$1" >/dev/null || say "${@:2}"; }
+
+node_debs() { unless_found node nodejs; }
+npm_debs() { node_debs; unless_found npm npm; }
+pip_debs() { say python3; python3 -c 'import ensurepip' 2>/dev/null || say python3-venv; }
+browser_debs() { npm_debs; unless_found chromium chromium; }
+sound_server_debs() { say libasound2-plugins pulseaudio-utils; }
+
+fault_debs() {
+    say libfaketime strace
+    [ "$(id -u)" -ne 0 ] || say e2fsprogs mount
+}
+
+# debian_packages STAGE: the stages of --full that are scripts of their own install more.
+debian_packages() {
+    # The programs of an earlier build need these libraries too. iproute2 sets up each test's network.
+    [[ $1 =~ ^(format|page)$ ]] || say "${build_packages[@]:?}" iproute2
+    case $1 in
+    check) npm_debs; pip_debs; unless_found git git; unless_found shellcheck shellcheck ;;
+    page) say ffmpeg; node_debs ;;
+    compat | signatures | fuzz-targets) say python3 ;;
+    unit | compute) say ffmpeg lame python3; fault_debs; node_debs ;;
+    changed) say ffmpeg lame ;;
+    journeys) say curl ffmpeg python3 ;;
+    processes) say age curl dbus-bin dbus-daemon ffmpeg git python3 xz-utils; fault_debs; node_debs ;;
+    app-journey) say ffmpeg python3; browser_debs ;;
+    app | daily) say ffmpeg libfaketime python3; browser_debs ;;
+    subsonic) say ffmpeg; npm_debs; pip_debs ;;
+    eavesdrop) say tcpdump ;;
+    scenarios | all-scenarios | planted) say ffmpeg python3; fault_debs ;;
+    realtime) say curl ffmpeg python3; browser_debs; sound_server_debs ;;
+    live) say ffmpeg; browser_debs; pip_debs ;;
+    live-sources) debian_packages live; say pulseaudio-utils ;;
+    web) say ffmpeg hyperrogue-music; browser_debs ;;
+    ignored) debian_packages web; say curl python3; sound_server_debs ;;
+    speakers) say ffmpeg gstreamer1.0-alsa gstreamer1.0-plugins-base gstreamer1.0-plugins-good; pip_debs ;;
+    maloja) say ffmpeg python3 ;;
+    esac
+}
+
+need_numpy() { python_packages numpy==2.2.6; }
+
+need_sound_servers() {
+    unpack_server pipewire-pulse pipewire-bin pipewire-pulse
+    unpack_server wireplumber
+    unpack_server pulseaudio
+}
+
+# Maloja needs Python 3.12, which Debian 12 lacks.
+need_maloja() {
+    local home=${target:?}/tools/maloja
+    [ ! -x "$home/bin/maloja" ] || return 0
+    [ -x "$home/bin/pip" ] || micromamba create -qy -p "$home" -c conda-forge python=3.12 pip ||
+        die "could not install Python 3.12 with micromamba"
+    "$home/bin/pip" install --quiet --disable-pip-version-check malojaserver==3.2.9 || die "pip could not install Maloja"
+}
+
+# need_tools STAGE: gets what comes from elsewhere or is only unpacked, and sets the variables that lead to it.
+need_tools() {
+    case $1 in
+    check) need_linters; need_cargo_deny ;;
+    build | only | changed | unit | compute | plans | journeys) need_nextest ;;
+    processes) need_nextest; unpack_server caddy; unpack_server nginx; unpack_server pebble ;;
+    app-journey) need_puppeteer ;;
+    app | daily) need_puppeteer; need_oidc_provider; unpack_server nginx ;;
+    subsonic) need_subsonic_software ;;
+    realtime) need_nextest; need_puppeteer; need_sound_servers ;;
+    live) need_puppeteer; need_numpy ;;
+    live-sources) need_tools live; unpack_server icecast2; unpack_server pulseaudio; unpack_server snapclient ;;
+    web) need_nextest; need_puppeteer ;;
+    ignored) need_tools realtime; unpack_server snapclient; unpack_server snapserver ;;
+    speakers) unpack_server gmediarender; unpack_server snapclient; unpack_server snapserver; need_numpy ;;
+    maloja) need_maloja ;;
+    esac
+}
+
+# prepare STAGE...: gets everything that these stages need. Debian's packages come in one call.
+prepare() {
+    local stage packages
+    mapfile -t packages < <(for stage in "$@"; do debian_packages "$stage"; done | tr ' ' '\n' | sort -u)
+    install "${packages[@]}"
+    for stage in "$@"; do need_tools "$stage"; done
+}
