@@ -1,33 +1,40 @@
-//! Makes the pictures of `jam join` in the documents, from a real session: three nodes, three listeners and a killed leader.
+//! Makes the pictures of `jam join` in the manual, from a real session: three nodes, a room full
+//! of people, and a killed leader.
 //!
-//! `scripts/screens` runs it.
+//! `scripts/screens` runs it with the folder to write to, and a folder of music.
 
 mod svg;
 
 use std::fs;
-use std::io::Cursor;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
-use image::{ImageFormat, Rgb, RgbImage};
-use jam_chaos::harness::cluster::{LocalCluster, Terminal};
-use jam_chaos::sound::tagged::tagged;
+use anyhow::{Context, Result, ensure};
+use jam_chaos::harness::cluster::{JoinProcess, LocalCluster, Terminal};
 use vt100::Screen;
 
-const WINDOW: (u16, u16) = (100, 28);
+const COLUMNS: u16 = 100;
+const ROWS: u16 = 24;
 /// Between two looks at the terminal.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// The plot has something to show by then.
 const WARM_UP: Duration = Duration::from_secs(30);
-/// The bundled tune under more names, and who adds each.
-const SONGS: [(&str, &str); 6] = [
-    ("Lantern Street", "bob"),
-    ("Last Tram Home", "ann"),
-    ("Paper Boats", "sam"),
-    ("Harbour Lights", "bob"),
-    ("After the Rain", "sam"),
-    ("Small Hours", "ann"),
+/// Everybody but Ann, whose terminal is filmed, with the drift of their sound cards in ppm.
+const LISTENERS: [(&str, i32); 5] =
+    [("bob", 80), ("sam", -60), ("kim", 20), ("lee", -35), ("noor", 50)];
+/// Everybody else is a DJ. Those who are not among the listeners appear as absent.
+const GUESTS: [&str; 9] = ["bob", "kim", "lee", "noor", "ida", "tom", "eva", "raj", "mia"];
+/// Who requests which song.
+const REQUESTS: [(&str, &str); 9] = [
+    ("ann", "Electric Weather"),
+    ("sam", "Salt Pilots"),
+    ("kim", "Neon Glaciers"),
+    ("lee", "Marble Echoes"),
+    ("noor", "Copper Oceans"),
+    ("bob", "Borrowed Letters"),
+    ("ann", "Midnight Rooftops"),
+    ("ida", "Winter Rooftops"),
+    ("tom", "Hidden Candles"),
 ];
 
 /// A terminal that is filmed.
@@ -57,71 +64,97 @@ impl Session {
     }
 }
 
-fn main() -> Result<()> {
-    let folder = PathBuf::from(std::env::args_os().nth(1).context("name the folder to write to")?);
-    fs::create_dir_all(&folder)?;
-    let dir = tempfile::tempdir()?;
-    let mut cluster = LocalCluster::start_with(dir.path(), 3, &["--renditions", "none"])?;
-    let room =
-        cluster.jam(&["create", "Friday night"])?["room"].as_str().context("a code")?.to_owned();
-    let jam = |cluster: &LocalCluster, user: &str, words: &[&str]| {
-        let done = cluster.command(user).args(["--room", &room]).args(words).output()?;
-        anyhow::ensure!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
-        Ok(())
-    };
-    for (title, user) in SONGS {
-        jam(&cluster, user, &["add", &song(dir.path(), title)?])?;
-    }
-    let _others = [cluster.listen("bob", &room, 80)?, cluster.listen("sam", &room, -60)?];
-    let mut join = cluster.command("ann");
-    join.args(["join", &room, "--output", "virtual:drift=30"]).env("COLORTERM", "truecolor");
-    let terminal = Terminal::open(&join, WINDOW.0, WINDOW.1)?;
-    cluster.jam(&["play", &room])?;
-    std::thread::sleep(WARM_UP);
-    let mut ann = Session { terminal, folder, frames: Vec::new() };
+/// A room on three nodes.
+struct Party {
+    cluster: LocalCluster,
+    room: String,
+}
 
+impl Party {
+    /// Runs `jam` in the room as one of its people.
+    fn jam(&self, user: &str, words: &[&str]) -> Result<()> {
+        let done = self.cluster.command(user).args(["--room", &self.room]).args(words).output()?;
+        ensure!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
+        Ok(())
+    }
+
+    /// Plays an album as the room's list, and adds the requests.
+    fn fill_queue(&self) -> Result<()> {
+        self.jam("host", &["play", "--find", "Amber Harbour"])?;
+        for (user, title) in REQUESTS {
+            self.jam(user, &["add", "--find", title])?;
+        }
+        Ok(())
+    }
+
+    fn assign_roles(&self) -> Result<()> {
+        GUESTS.iter().try_for_each(|user| self.jam("host", &["role", user, "guest"]))
+    }
+
+    fn start_listeners(&self) -> Result<Vec<JoinProcess>> {
+        let listen = |&(user, drift_ppm)| self.cluster.listen(user, &self.room, drift_ppm);
+        LISTENERS.iter().map(listen).collect()
+    }
+
+    fn open_terminal(&self) -> Result<Terminal> {
+        let mut join = self.cluster.command("ann");
+        join.args(["join", &self.room, "--output", "virtual:drift=30"]);
+        join.env("COLORTERM", "truecolor");
+        Terminal::open(&join, COLUMNS, ROWS)
+    }
+}
+
+fn main() -> Result<()> {
+    let mut arguments = std::env::args().skip(1);
+    let folder = PathBuf::from(arguments.next().context("name the folder to write to")?);
+    let music = arguments.next().context("name the folder of music")?;
+    fs::create_dir_all(&folder)?;
+
+    let dir = tempfile::tempdir()?;
+    let flags = ["--renditions", "none", "--music", &music];
+    let cluster = LocalCluster::start_with(dir.path(), 3, &flags)?;
+    cluster.jam(&["library", "scan", "--wait"])?;
+    let created = cluster.jam(&["create", "Friday night"])?;
+    let room = created["room"].as_str().context("a code")?.to_owned();
+    let mut party = Party { cluster, room };
+
+    party.fill_queue()?;
+    party.assign_roles()?;
+    let _listeners = party.start_listeners()?;
+    let terminal = party.open_terminal()?;
+    std::thread::sleep(WARM_UP);
+
+    let mut ann = Session { terminal, folder, frames: Vec::new() };
+    film(&mut ann, &mut party)?;
+    Ok(fs::write(ann.folder.join("session.svg"), svg::draw(&ann.frames))?)
+}
+
+/// Goes through the five views, and saves a picture of each.
+fn film(ann: &mut Session, party: &mut Party) -> Result<()> {
     ann.scene("", "▀▀▀", 2.0)?;
-    jam(&cluster, "sam", &["add", "docs/tunes/slow-tide.opus"])?;
+    party.jam("sam", &["add", "--find", "Distant Horizon"])?;
     ann.scene("", "sam added", 2.0)?;
     ann.picture("now")?;
+
     ann.scene("2", "starts in", 1.0)?;
     for keys in ["j", "j", "j", "x", "x", "K", "K"] {
         ann.scene(keys, "starts in", 0.4)?;
     }
-    ann.scene("", "ann moved", 1.0)?;
+    ann.terminal.wait_for("the moves to be committed", |text| !text.contains("pending"))?;
+    ann.scene("", "2 marked", 1.0)?;
     ann.picture("queue")?;
-    ann.scene("4", "songs of your rooms", 1.0)?;
-    ann.scene("/ho", "/ho", 1.0)?;
+
+    ann.scene("4", "Albums", 1.0)?;
+    ann.scene("/mara", "/mara", 2.0)?;
     ann.picture("library")?;
-    ann.scene("\ra", "ann added", 1.0)?;
-    jam(&cluster, "bob", &["vote"])?;
-    ann.scene("3", "to skip", 2.0)?;
+
+    party.jam("bob", &["vote"])?;
+    ann.scene("\r3", "to skip", 2.0)?;
     ann.picture("people")?;
+
     ann.scene("5", "voter", 2.0)?;
-    let leader = cluster.wait_for_leader()?;
-    cluster.kill(leader)?;
+    let leader = party.cluster.wait_for_leader()?;
+    party.cluster.kill(leader)?;
     ann.scene("", "leads after", 5.0)?;
-    ann.picture("health")?;
-    Ok(fs::write(ann.folder.join("session.svg"), svg::draw(&ann.frames))?)
-}
-
-/// Writes the bundled tune with a title and a cover, and returns its path.
-fn song(dir: &Path, title: &str) -> Result<String> {
-    let mut cover = Cursor::new(Vec::new());
-    RgbImage::from_fn(80, 80, sunset).write_to(&mut cover, ImageFormat::Png)?;
-    let (mp3, path) =
-        (fs::read("docs/tunes/lantern-street.mp3")?, dir.join(format!("{title}.mp3")));
-    fs::write(&path, tagged(&mp3, [title, "Jam", "House Tunes"], cover.get_ref()))?;
-    Ok(path.display().to_string())
-}
-
-/// A sun over water.
-fn sunset(x: u32, y: u32) -> Rgb<u8> {
-    let (from_middle, depth) = (x.abs_diff(40), y as u8);
-    Rgb(match y {
-        ..52 if from_middle.pow(2) + y.abs_diff(44).pow(2) < 400 => [255, 214, 130],
-        ..52 => [60 + 3 * depth, 40 + depth, 110],
-        _ if from_middle < 70 - y * 3 / 4 - y % 8 => [235, 160, 110],
-        _ => [25, 100 - depth, 140 - depth],
-    })
+    ann.picture("health")
 }
