@@ -114,14 +114,14 @@ stage_seeds() {
     simulate 21..40 --twice --edges 2 --store
 }
 
-stage_compute() { tests --profile compute -E "$compute_tests"; }
+stage_compute() { tests --profile compute --test-threads $((2 * $(nproc))) -E "$compute_tests"; }
 stage_plans() { tests --profile compute -E "$plan_tests"; }
 stage_doc() { cargo test --locked --workspace --doc --no-fail-fast; }
 stage_processes() { tests --test-threads $((3 * $(nproc))) -E "$process_tests"; }
 
 stage_unit() {
     python3 -B scripts/test.d/test_witness.py --quiet
-    tests --test-threads $(($(nproc) + 1)) -E "$unit_tests"
+    tests --test-threads $((2 * $(nproc))) -E "$unit_tests"
 }
 
 stage_journeys() {
