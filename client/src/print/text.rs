@@ -65,7 +65,9 @@ pub fn error_bound(bound_ns: i64) -> String {
 
 /// A difference of times, with its sign.
 pub fn signed(ns: i64) -> String {
-    format!("{}{}", if ns < 0 { MINUS } else { '+' }, span(ns.saturating_abs()))
+    // Less than a microsecond is shown as 0, which has no minus.
+    let sign = if ns <= -1000 { MINUS } else { '+' };
+    format!("{sign}{}", span(ns.saturating_abs()))
 }
 
 /// How much faster one clock runs than another.
@@ -316,6 +318,7 @@ mod tests {
         assert_eq!([span(1_900_000_000), span(19_400_000_000)], ["1.9 s", "19 s"]);
         assert_eq!([span(-1), span(i64::MAX)], ["0 µs", "153722867 min"]);
         assert_eq!([signed(-8_000_000), ppm(-31.25)], ["−8.0 ms", "−31.2 ppm"]);
+        assert_eq!([signed(-999), signed(-1000)], ["+0 µs", "−1 µs"]);
         assert_eq!(ppm(-0.04), "+0.0 ppm");
         assert_eq!(
             [late(0.0), late(120.0), late(-5.5)],
