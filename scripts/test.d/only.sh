@@ -86,7 +86,7 @@ run_browser_files() {
 }
 
 stage_only() {
-    [ ${#page_files[@]} -eq 0 ] || { prepare page; node --test --test-reporter=spec "${page_files[@]}"; }
+    [ ${#page_files[@]} -eq 0 ] || { prepare page; page_tests "${page_files[@]}"; }
     [ ${#rust_files[@]} -eq 0 ] || run_rust_files
     [ ${#browser_files[@]} -eq 0 ] || run_browser_files
 }

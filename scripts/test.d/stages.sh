@@ -37,6 +37,8 @@ expect_listed() {
     [ -z "$missing" ] || die "scripts/test.d/$1 names tests that do not exist: $missing"
 }
 
+page_tests() { node --import ./chaos/tests/page/platform.js --test --test-reporter=spec "$@"; }
+
 # suites JOBS FILE...: runs browser suites, so many at a time. Each prints its output when it has ended.
 suites() {
     find_isolation --online
@@ -56,7 +58,7 @@ skip() {
 stage_packages() { prepare "${stages[@]:?}"; }
 stage_check() { scripts/check --no-clippy; }
 stage_format() { check_format; }
-stage_page() { node --test --test-reporter=spec chaos/tests/page/*.test.js; }
+stage_page() { page_tests chaos/tests/page/*.test.js; }
 
 stage_build() {
     # Tests run the programs of other packages, which cargo does not build for them.

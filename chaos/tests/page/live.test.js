@@ -148,8 +148,9 @@ test('an answer is whole chunks or an error, wherever it is cut or damaged', () 
   assert.throws(() => parse(both, 'pcm'), RangeError);
   for (let length = 1; length < both.length; length += 1) {
     if (length !== one.length) assert.throws(() => parse(both.slice(0, length)), RangeError);
+    const flipped = both.map((byte, index) => (index === length ? 255 - byte : byte));
     try {
-      assert.ok(parse(both.with(length, 255 - both[length])).every(({ parts }) => parts.length === 25));
+      assert.ok(parse(flipped).every(({ parts }) => parts.length === 25));
     } catch (error) {
       assert.ok(error instanceof RangeError);
     }

@@ -1,0 +1,8 @@
+// What browsers have, and Debian 12's Node.js 18 lacks. scripts/test loads this before each test file.
+
+import { webcrypto } from 'node:crypto';
+
+globalThis.crypto ??= webcrypto;
+
+// Tests replace this clock with their own.
+Object.defineProperty(performance, 'now', { value: performance.now, writable: true, configurable: true });
