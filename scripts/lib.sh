@@ -33,7 +33,7 @@ commit() {
 }
 
 # Debian packages that building needs.
-build_packages=(gcc pkg-config libasound2-dev libopus-dev)
+build_packages=(gcc libc6-dev pkg-config libasound2-dev libopus-dev)
 
 # install PACKAGE...: what of these Debian packages is missing.
 install() {
