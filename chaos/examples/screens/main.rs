@@ -17,6 +17,8 @@ const COLUMNS: u16 = 100;
 const ROWS: u16 = 24;
 /// Between two looks at the terminal.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// Debug builds on a small machine may hold an election while they copy the requested songs.
+const SETTLE: Duration = Duration::from_secs(25);
 /// The plot has something to show by then.
 const WARM_UP: Duration = Duration::from_secs(30);
 /// Everybody but Ann, whose terminal is filmed, with the drift of their sound cards in ppm.
@@ -121,6 +123,7 @@ fn main() -> Result<()> {
     party.fill_queue()?;
     party.assign_roles()?;
     let _listeners = party.start_listeners()?;
+    std::thread::sleep(SETTLE);
     let terminal = party.open_terminal()?;
     std::thread::sleep(WARM_UP);
 
