@@ -26,7 +26,8 @@ before(async () => {
     FAKETIME_CACHE_DURATION: '1',
     FAKETIME_TIMESTAMP_FILE: `${trio.dir}/time`,
   });
-  [browser, song] = [await launch('chromium'), await newSong(40, 96)];
+  browser = await launch('chromium');
+  song = await newSong(40, 96);
 });
 afterEach(async () => {
   await tab?.page.close();

@@ -20,6 +20,9 @@ export const FAULTS = {
   dead: (response) => response.destroy(),
   silent: () => {},
   slow: (response, bytes) => {
+    // A listener that has left already causes no further `close`, and the timer would keep the suite from ending.
+    if (response.closed) return;
+
     let at = 0;
     const timer = setInterval(() => response.write(bytes.subarray(at, ++at)), 50);
     response.on('close', () => clearInterval(timer));
@@ -64,7 +67,8 @@ export async function start(flags, env) {
 }
 
 export function stop() {
-  server.close().closeAllConnections();
+  server.close();
+  server.closeAllConnections();
   return trio.remove();
 }
 

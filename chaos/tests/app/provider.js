@@ -73,6 +73,7 @@ export class Provider {
   }
 
   stop() {
-    this.#server.close().closeAllConnections();
+    this.#server.close();
+    this.#server.closeAllConnections();
   }
 }
