@@ -42,11 +42,7 @@ page_tests() { node --import ./chaos/tests/page/platform.js --test --test-report
 # suites JOBS FILE...: runs browser suites, so many at a time. Each prints its output when it has ended.
 suites() {
     find_isolation --online
-    # shellcheck disable=SC2016
-    printf '%s\n' "${@:2}" | JAM_BIN=$bin xargs -n 1 -P "$1" bash -c '
-        output=$("$@" 2>&1) && status=0 || status=1
-        printf "%s\n" "--- ${!#}" "$output"
-        exit "$status"' suite "${isolate[@]}" node --test --test-reporter=spec
+    printf '%s\n' "${@:2}" | JAM_BIN=$bin xargs -n 1 -P "$1" scripts/test.d/suite "${isolate[@]}"
 }
 
 # skip WHAT WHY: this machine lacks root or a kernel feature.
