@@ -48,7 +48,6 @@ use crate::event::{Event, EventKind, Song};
 use crate::ids::{ContentHash, Origin, RoomCode, SessionId, TrackId};
 use crate::level::FeatureLevel;
 use crate::library::Library;
-use crate::live::{Change, Hold};
 use crate::people::{Denial, People};
 use crate::playlists::Playlists;
 use crate::plays::Plays;
@@ -310,17 +309,20 @@ impl Shard {
         let Some(room) = self.room(&code) else {
             return Ok(Applied::only(Outcome::Nothing));
         };
-        if room.revision().0 != pause.revision || !room.needs_listeners() {
+        if room.revision().0 != pause.revision || !self.needs_listeners(room) {
             return Ok(Applied::only(Outcome::Nothing));
         }
         let effective_at = times.effective_in(room);
-        let kind = match room.current_live() {
-            Some(live) => EventKind::of_live(Change::Held, live.held(Hold::Idle, effective_at)),
-            None => EventKind::Paused { nobody_listening: true },
-        };
+        let kind = room.idle_pause(effective_at);
         let event = self.append(&code, kind, &Author::default(), times);
         let reply = Reply { revision: event.revision, effective_at, entry: None, rejection: None };
         Ok(Applied { events: vec![(code, vec![event])], ..Applied::only(Outcome::Command(reply)) })
+    }
+
+    /// Whether a room is paused when nobody listens.
+    #[doc(hidden)]
+    pub fn needs_listeners(&self, room: &Room) -> bool {
+        if self.level >= FeatureLevel::ALARMS { room.is_sounding() } else { room.needs_listeners() }
     }
 
     /// A room. Cloning the `Arc` shares it.

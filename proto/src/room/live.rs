@@ -29,9 +29,17 @@ impl Room {
         self.is_playing() || self.live().is_some_and(|live| live.hold.is_none())
     }
 
-    /// Whether the room is paused when nobody listens. A pipe or a capture uses up nothing, so it runs on.
+    /// Whether the room is paused when nobody listens, below feature level 19. From then on, a pipe or a capture is too.
     pub fn needs_listeners(&self) -> bool {
         self.is_sounding() && self.live().is_none_or(|live| live.kind == Kind::Station)
+    }
+
+    /// The event that pauses the room because nobody listens.
+    pub(crate) fn idle_pause(&self, at: SharedTime) -> EventKind {
+        match self.current_live() {
+            Some(live) => EventKind::of_live(Change::Held, live.held(Hold::Idle, at)),
+            None => EventKind::Paused { nobody_listening: true },
+        }
     }
 
     /// Whether a stream is known to be over. A later state of the room may yet start one that is neither over nor live.

@@ -43,7 +43,7 @@ impl Job for PauseIdleRooms {
 
 async fn pause(group: &Group, presence: &Presence, room: &RoomCode) {
     let playing = group.read(|shard| {
-        shard.room(room).filter(|room| room.needs_listeners()).map(|room| room.revision().0)
+        shard.room(room).filter(|room| shard.needs_listeners(room)).map(|room| room.revision().0)
     });
     let Some(revision) = playing else { return presence.clear_idle(room) };
     // If the room or the leader changes in the meantime, the next round decides again.

@@ -111,7 +111,7 @@ async fn open(
     clock.lead(&succession);
     clock.note_leader(outage.is_some());
     // Commands are accepted from here on, so the scan of all rooms delays none of them.
-    let playing = shard.rooms().filter(|(_, room)| room.needs_listeners());
+    let playing = shard.rooms().filter(|(_, room)| shard.needs_listeners(room));
     presence.begin_leading(playing.map(|(code, _)| code.clone()).collect(), Instant::now());
     let continued = opened.epoch == committed;
     tracing::debug!(

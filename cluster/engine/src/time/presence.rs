@@ -27,6 +27,8 @@ pub use self::edges::EdgeListeners;
 pub use self::outbox::Outbox;
 use self::room::{DirectListener, RoomPresence, SAMPLE_SITES, person_key};
 
+/// The device that `--output none` reports, in every release.
+pub(super) const NO_DEVICE: &str = "no sound";
 /// A listener that has not reported for this long is dropped.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A room's status lists this many listeners, and counts the others.
@@ -165,7 +167,7 @@ impl Presence {
         inner.known_from = Some(now + KNOWN_AFTER);
         inner.idle_since.clear();
         for room in playing {
-            if !inner.rooms.contains_key(&room) {
+            if !inner.has_listeners(&room) {
                 inner.idle_since.insert(room, now);
             }
         }
@@ -174,7 +176,7 @@ impl Presence {
     /// A room has begun to play. If nobody listens to it, its idle time starts now.
     pub fn expect_listeners(&self, room: &RoomCode, now: Instant) {
         let mut inner = self.lock();
-        if !inner.rooms.contains_key(room) {
+        if !inner.has_listeners(room) {
             inner.idle_since.insert(room.clone(), now);
         }
     }
@@ -237,6 +239,18 @@ impl Presence {
         rooms
             .filter_map(|(code, in_room)| in_room.wanted_kbps().map(|kbps| (code.clone(), kbps)))
             .collect()
+    }
+
+    /// Whether `room` has a device that is no silent remote.
+    pub fn has_listeners(&self, room: &RoomCode) -> bool {
+        self.lock().has_listeners(room)
+    }
+
+    /// How many devices report that they play `room` on an audio output now.
+    pub fn playing(&self, room: &RoomCode) -> usize {
+        let inner = self.lock();
+        let named = inner.rooms.get(room).into_iter().flat_map(|in_room| in_room.named());
+        named.filter(|(_, it)| it.state == "playing" && it.device != NO_DEVICE).count()
     }
 
     /// The number of devices that listen to `room`.
@@ -319,15 +333,23 @@ impl Inner {
     /// Changes the listeners of a room, and notes whether it still has any.
     fn change(&mut self, room: &RoomCode, now: Instant, change: impl FnOnce(&mut RoomPresence)) {
         let in_room = self.rooms.entry(room.clone()).or_default();
+        let had_listeners = in_room.has_listeners();
         change(in_room);
         self.version += 1;
         in_room.version = self.version;
+
+        if in_room.has_listeners() {
+            self.idle_since.remove(room);
+        } else if had_listeners {
+            self.idle_since.insert(room.clone(), now);
+        }
         if in_room.listeners.is_empty() && in_room.summaries.is_empty() {
             self.rooms.remove(room);
-            self.idle_since.insert(room.clone(), now);
-        } else {
-            self.idle_since.remove(room);
         }
+    }
+
+    fn has_listeners(&self, room: &RoomCode) -> bool {
+        self.rooms.get(room).is_some_and(RoomPresence::has_listeners)
     }
 }
 

@@ -7,6 +7,7 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::event::EventKind;
 use crate::ids::{EntryId, PersonId, RoomCode};
+use crate::level::FeatureLevel;
 use crate::room::{Action, Room};
 use crate::rules::{Access, Role, Setting, Switch};
 use crate::shard::answers::Sender;
@@ -38,11 +39,23 @@ impl Shard {
     ) -> Result<Answer, Rejection> {
         if self.personal_room(sender.account()?).is_none() {
             let code = RoomCode::parse(code).map_err(Malformed::from)?;
-            let events = self.create(&code, "My music", &SETTINGS, &sender.author, times)?;
-            self.mark_used(&code, times);
-            applied.events.push((code, events));
+            self.create_personal(&code, &sender.author, times, applied)?;
         }
         Ok(Answer::default())
+    }
+
+    /// For an owner who has no personal room.
+    pub(in crate::shard) fn create_personal(
+        &mut self,
+        code: &RoomCode,
+        owner: &Author,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<(), Rejection> {
+        let events = self.create(code, "My music", &SETTINGS, owner, times)?;
+        self.mark_used(code, times);
+        applied.events.push((code.clone(), events));
+        Ok(())
     }
 
     /// Makes the personal room follow a change of speakers. `account` already has the change, and the stored list does not.
@@ -61,7 +74,8 @@ impl Shard {
         let sounding = account.sounding().find(|speaker| speaker.room == code.as_str());
         // Where others may be listening, only the idle pause stops the music.
         let is_alone = room.member_count() == 0 && room.settings().access == Access::Private;
-        let is_left = sounded && sounding.is_none() && is_alone && room.is_playing();
+        let is_live = self.level >= FeatureLevel::ALARMS && room.is_sounding();
+        let is_left = sounded && sounding.is_none() && is_alone && (room.is_playing() || is_live);
         let is_new = matches!(change, Kind::Attach(it) if it.revision == 0 && !it.sounds);
         let mut kinds = Vec::new();
         let mut by = Author::default();
@@ -72,8 +86,10 @@ impl Shard {
                 by = room.created_by().clone();
             }
             (_, Some(_), _) => {}
+            // Live sound has no position to return to, so the idle pause is enough.
+            (Kind::Drop(_), ..) if is_left && !room.is_playing() => {}
             (Kind::Drop(drop), ..) if is_left => account.bookmark = mark(room, drop.seen_ms),
-            _ if is_left => kinds.push(PAUSED),
+            _ if is_left => kinds.push(room.idle_pause(times.effective_in(room))),
             (_, _, Some(bookmark)) if is_new || matches!(change, Kind::Rewind(_)) => {
                 kinds = rewind_events(room, bookmark, times.effective_in(room));
             }

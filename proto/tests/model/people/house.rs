@@ -154,6 +154,36 @@ fn only_named_accounts_use_a_speaker_and_a_takeover_needs_consent() {
 }
 
 #[test]
+fn a_personal_room_pauses_its_live_sound_when_its_last_speaker_stops() {
+    for (kind, url) in [("station", "http://radio.example/jazz"), ("pipe", "")] {
+        let mut home = Home::lent();
+        home.cluster.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::ALARMS.0 }));
+        let start = log::StartLive {
+            kind: kind.into(),
+            name: "Jazz".into(),
+            url: url.into(),
+            delay_ms: 3000,
+        };
+        let start = Some(log::change_live::Kind::Start(start));
+        let live = log::ChangeLive { room: carls_room().to_string(), stream: 0, kind: start };
+        let kind = Some(log::library_change::Kind::ChangeLive(live));
+        let change = log::LibraryChange { caller: caller(CARL), kind };
+        assert_eq!(home.cluster.apply_checked(Op::Library(Box::new(change))), Ok(()));
+        let is_sounding =
+            |home: &Home| home.cluster.shard.room(&carls_room()).is_some_and(|it| it.is_sounding());
+        assert!(is_sounding(&home));
+
+        home.does(CARL, home.adjust(None, true));
+        assert!(!is_sounding(&home));
+
+        home.does(CARL, home.send(&carls_room(), true));
+        let take = wire::TakeSoundRequest { speaker: RUN.into(), take: 2, ..Default::default() };
+        home.does(BOB, Kind::Take(take));
+        assert!(is_sounding(&home) && !home.is_playing(&carls_room()));
+    }
+}
+
+#[test]
 fn only_the_speaker_itself_learns_the_borrowers_room() {
     let home = Home::lent();
     let shard = &home.cluster.shard;

@@ -30,6 +30,8 @@ pub(super) struct RoomPresence {
     pub version: u64,
     /// The devices in all summaries.
     edge_devices: usize,
+    /// The direct listeners that are remotes.
+    remotes: usize,
     audience: Option<(Audience, Instant)>,
 }
 
@@ -53,6 +55,11 @@ pub(super) fn person_key(id: Option<PersonId>, name: &str) -> u64 {
     u64::from_le_bytes(key)
 }
 
+/// A remote shows and controls a room, but is silent.
+fn is_remote(listener: &Listener) -> bool {
+    listener.state == "remote"
+}
+
 /// `count` evenly spaced items, of which the last is the last of `all`. Items repeat if there are too few.
 pub(super) fn resample<T>(all: &[T], count: usize) -> impl Iterator<Item = &T> {
     (1..=count).filter_map(move |nth| all.get((nth * all.len()).div_ceil(count).checked_sub(1)?))
@@ -73,10 +80,17 @@ impl RoomPresence {
     /// Adds, replaces or removes a direct listener.
     pub fn set_listener(&mut self, stream: StreamId, listener: Option<DirectListener>) {
         let new = listener.as_ref().map(|it| it.key);
+        let is_remote_now = listener.as_ref().is_some_and(|it| is_remote(&it.listener));
         let old = match listener {
             Some(listener) => self.listeners.insert(stream, listener),
             None => self.listeners.remove(&stream),
         };
+        if old.as_ref().is_some_and(|it| is_remote(&it.listener)) {
+            self.remotes -= 1;
+        }
+        if is_remote_now {
+            self.remotes += 1;
+        }
         self.replace_people(old.map(|it| it.key).as_slice(), new.as_slice());
     }
 
@@ -108,6 +122,15 @@ impl RoomPresence {
 
     pub fn devices(&self) -> usize {
         self.listeners.len() + self.edge_devices
+    }
+
+    /// Whether a device has the room's sound. Those that a summary does not name are assumed to.
+    pub fn has_listeners(&self) -> bool {
+        let has_any = |summary: &PresenceSummary| {
+            let named = summary.named.iter().filter_map(|named| named.listener.as_ref());
+            named.filter(|listener| is_remote(listener)).count() < summary.devices as usize
+        };
+        self.listeners.len() > self.remotes || self.summaries.values().any(|it| has_any(it))
     }
 
     /// The listeners that are known by name, with their ids. Direct ones come first.

@@ -32,6 +32,24 @@ fn the_idle_time_starts_when_the_last_listener_leaves() {
 }
 
 #[test]
+fn a_room_with_only_remotes_is_idle() {
+    let presence = Presence::default();
+    let room = code(1);
+    let start = Instant::now();
+    let remote = ListenerReport { state: "remote".to_owned(), ..report("ann") };
+    presence.report(StreamId(1), &room, &report("ann"), with_sound(5), start);
+    assert_eq!(presence.playing(&room), 1);
+
+    presence.report(StreamId(1), &room, &remote, with_sound(5), start);
+    presence.report(StreamId(1), &room, &remote, with_sound(5), start + MINUTE / 2);
+    assert_eq!(presence.rooms_idle_for(MINUTE, start + MINUTE), std::slice::from_ref(&room));
+    assert_eq!((presence.count(&room), presence.playing(&room)), (1, 0));
+
+    presence.report(StreamId(1), &room, &report("ann"), with_sound(5), start + MINUTE);
+    assert!(presence.rooms_idle_for(Duration::ZERO, start + MINUTE).is_empty());
+}
+
+#[test]
 fn listeners_that_stop_reporting_are_dropped() {
     let presence = Presence::default();
     let room = code(1);
