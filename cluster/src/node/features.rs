@@ -75,7 +75,8 @@ impl Parts {
             recommender: recommender.clone(),
             fetcher: self.fetcher.clone(),
         };
-        tasks.spawn(self.leader(joined.group).repeat(RunSchedules::new(music.clone())));
+        let schedules = RunSchedules::new(music.clone(), self.presence.clone());
+        tasks.spawn(self.leader(joined.group).repeat(schedules));
         let schedule = Arc::new(ScheduleService { queueing: queueing.clone(), music });
         routes.add_schedule(&schedule, REQUEST_BYTES_MAX);
         let blobs = joined.blobs.clone();

@@ -34,6 +34,7 @@ mod stored_songs;
 mod testbed;
 
 // The tests.
+mod alarms;
 mod backups;
 mod books;
 mod clock_files;

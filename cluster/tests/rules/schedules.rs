@@ -335,7 +335,7 @@ async fn an_alarm_after_an_outage_names_a_borrowed_speaker_that_did_not_return()
         site.cluster.set_date((due + late_secs) as u64);
         sleep(secs(45)).await;
         let miss = show(&owner, room).await.expect("the schedule").misses.remove(0);
-        assert!(miss.partly && miss.reason.contains("Kitchen is not running"), "{miss:?}");
+        assert!(!miss.partly && miss.reason.contains("Kitchen is not running"), "{miss:?}");
     }
 }
 

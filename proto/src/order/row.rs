@@ -108,7 +108,7 @@ impl Row {
     }
 
     /// Whether it waits only because of repeat or *Previous*, so that a new list replaces it.
-    pub(super) fn yields_to_list(&self) -> bool {
+    pub(crate) fn yields_to_list(&self) -> bool {
         self.placement == Placement::Repeated || self.is_from_list
     }
 

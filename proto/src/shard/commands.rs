@@ -42,6 +42,7 @@ impl Shard {
         let code = &request.room;
         let command = &request.command;
         let allowed = self.may(sender, &user, code, command, times.audible);
+        let alarms = self.alarms_ended_by(&request);
         let (reply, events) = match (allowed, command) {
             (Err(denial), _) => (self.unchanged(code, Some(denial.into()), times), Vec::new()),
             (Ok(()), Command::Create { name }) => {
@@ -71,6 +72,9 @@ impl Shard {
             self.mark_used(code, times);
             applied.events.push((code.clone(), events));
             self.settle_all_picks(&mut applied, times);
+        }
+        if let Some(alarms) = alarms {
+            self.move_alarms(alarms, &request, times.without_lead(), &mut applied);
         }
         self.sessions.settle(request, reply, times.aged);
         Ok(applied)

@@ -67,6 +67,11 @@ fn levels_of_library_changes() {
     );
     check(library, 13, [Some(Kind::ChangeParty(any()))]);
     check(library, 17, [Some(Kind::ChangeSchedule(any()))]);
+    let schedule =
+        |kind| Some(Kind::ChangeSchedule(log::ChangeSchedule { kind: Some(kind), ..any() }));
+    let deserted = log::FireTime { is_deserted: true, ..any() };
+    let follow = log::change_schedule::Kind::FollowStart(any());
+    check(library, 19, [schedule(log::change_schedule::Kind::Fire(deserted)), schedule(follow)]);
     check(library, 16, [Some(Kind::SetLoudness(any()))]);
 }
 

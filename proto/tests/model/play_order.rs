@@ -2,6 +2,7 @@
 //!
 //! A failure prints its shrunk controls. `JAM_SEEDS=A..B` runs other seeds.
 
+mod alarms;
 mod announcements;
 mod controls;
 mod deferred;

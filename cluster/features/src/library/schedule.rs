@@ -1,21 +1,22 @@
 //! The `Schedule` service: a room's weekly times, its announcements, and the text on its wall.
 
 mod calendar;
+mod follow;
 pub mod music;
 pub mod run;
+mod view;
 
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
 use jam_proto::author::{Author, User};
 use jam_proto::command::Rejection;
-use jam_proto::ids::{RoomCode, TrackId};
+use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
+use jam_proto::library::Selection;
 use jam_proto::playlists::LIKES;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_schedule::Kind;
-use jam_proto::wire::log::v1::{
-    Caller, ChangeSchedule, SaveClip, StoredClip, StoredTime, library_change,
-};
+use jam_proto::wire::log::v1::{Caller, ChangeSchedule, SaveClip, library_change};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::schedule_server::Schedule;
 use tonic::{Request, Response, Status};
@@ -132,6 +133,9 @@ impl ScheduleService {
         let state = self.queueing.changes.group.read(Shard::clone);
         state.may_schedule(&edit.code, &edit.by)?;
         time.zone = calendar::zone_name(&time.zone)?;
+        if time.id != 0 && time.list.is_empty() && !time.list_title.is_empty() {
+            time.list = former_owners_music(&state, &edit.code, time.id)?;
+        }
         if time.list == LIKES {
             let likes = state.playlists().likes_of(&User::of(&edit.by));
             let likes = likes.ok_or_else(|| Rejection::item_unknown(&"liked songs"))?;
@@ -158,60 +162,22 @@ impl ScheduleService {
         let schedule = self.view(&state, &edit.code, &edit.by).await.ok();
         Ok(Response::new(wire::ScheduleReply { id, schedule }))
     }
-
-    async fn view(
-        &self,
-        state: &Shard,
-        code: &RoomCode,
-        reader: &Author,
-    ) -> Result<wire::RoomSchedule, ApiError> {
-        state.may_schedule(code, reader)?;
-        let Some(schedule) = state.schedule(code) else { return Ok(wire::RoomSchedule::default()) };
-        let now_unix = self.queueing.changes.people.now_unix();
-        let reader = User::of(reader).to_string();
-        let next = calendar::earliest(schedule, now_unix);
-        let mut without_music = Vec::new();
-        for stored in &schedule.times {
-            let Some(time) = stored.time.as_ref().filter(|time| !time.off) else { continue };
-            let Ok(by) = state.scheduler_of(code, stored) else { continue };
-            if self.music.is_gone(code, &by, time).await {
-                without_music.push(time.id);
-            }
-        }
-        Ok(wire::RoomSchedule {
-            times: schedule.times.iter().map(|it| shown_time(it, &reader, now_unix)).collect(),
-            announcements: schedule.clips.iter().map(|it| shown_clip(state, it)).collect(),
-            misses: schedule.misses.clone(),
-            wall_text: schedule.wall_text.clone(),
-            next_time: next.and_then(|(stored, _)| stored.time.as_ref()).map_or(0, |time| time.id),
-            next_due_unix: next.map_or(0, |(_, due)| due.due_unix),
-            without_music,
-        })
-    }
 }
 
-fn shown_time(stored: &StoredTime, reader: &str, now_unix: i64) -> wire::WeeklyTime {
-    let mut time = stored.time.clone().unwrap_or_default();
-    let next = calendar::pending(stored, now_unix).into_iter().find(|it| it.due_unix > now_unix);
-    time.next_unix = next.map_or(0, |it| it.due_unix);
-    // The id of a playlist is also its link, which does not pass to the room's next owner.
-    if stored.by != reader {
-        time.list.clear();
-    }
-    time
-}
+/// The music of a time that a new owner takes over. They were shown only its title.
+fn former_owners_music(state: &Shard, code: &RoomCode, id: u64) -> Result<String, ApiError> {
+    let stored = state.schedule(code).into_iter().flat_map(|schedule| &schedule.times);
+    let time = stored.filter_map(|stored| stored.time.as_ref()).find(|time| time.id == id);
+    let list = time.map(|time| time.list.as_str()).unwrap_or_default();
 
-fn shown_clip(state: &Shard, clip: &StoredClip) -> wire::Announcement {
-    let id = TrackId::from_wire(&clip.track).ok();
-    let track = id.and_then(|id| state.track(&id));
-    wire::Announcement {
-        id: clip.id,
-        track: hex::encode(&clip.track),
-        title: clip.title.clone(),
-        every_minutes: clip.every_minutes,
-        length_ms: track.map_or(0, |it| it.frames * 1000 / u64::from(it.sample_rate.max(1))),
-        lost: id.is_some_and(|id| state.is_lost(&id)),
+    // The id of a playlist is also its link, and each person numbers their own stations.
+    let is_of_library =
+        Selection::parse(list).is_some_and(|it| !matches!(it, Selection::Playlist(_)));
+    if is_of_library || list == wire::WeeklyTime::DAILY_MIX {
+        return Ok(list.to_owned());
     }
+    let advice = "this time plays the former owner's own music; remove it, and set a new one";
+    Err(ApiError::Invalid(advice.to_owned()))
 }
 
 fn author(who: &Requester, user: &str) -> Result<Author, ApiError> {

@@ -23,6 +23,7 @@ use crate::level::FeatureLevel;
 use crate::rules::Role;
 use crate::shard::answers::Answer;
 use crate::shard::{Applied, Shard, Times};
+use crate::time::Flicks;
 use crate::wire::log::v1 as log;
 
 /// A break of this length separates two evenings.
@@ -160,6 +161,7 @@ fn close_requests(
     }
     let repeat = shard.rooms[code].repeat().to_wire();
     let mut recap = make_recap(shard, code, called_unix, times);
+    let announcements = shard.waiting_announcements(act);
     // Cancelling undoes this clear, and no earlier one.
     shard.features.orders.cleared.remove(code);
     // No room refuses a clear, or the end of repeat.
@@ -172,6 +174,9 @@ fn close_requests(
     };
     let repeat_off = Command::Repeat { repeat: Repeat::Off };
     events.extend(shard.edit(code, &repeat_off, by, times).unwrap_or_default());
+    if shard.level >= FeatureLevel::ALARMS {
+        events.extend(shard.keep_announcements(announcements, act));
+    }
     edit_evening(shard, code, |evening| {
         evening.last_song = Some(log::StoredLastSong { called_unix, repeat });
         evening.earlier_recap = evening.recap.replace(recap);
@@ -190,8 +195,11 @@ fn open_requests(shard: &mut Shard, repeat: Repeat, now_unix: i64, act: Act<'_>)
             evening.recap = earlier;
         }
     });
+    // The machine may have been turned off during the last song.
+    if is_new && shard.level >= FeatureLevel::ALARMS {
+        return end_evening(shard, act);
+    }
     if is_new {
-        // The machine may have been turned off during the last song.
         let left = shard.rooms[code].at(times.audible).entry;
         let skipped = left.map(|it| shard.edit(code, &Command::Skip { entry: it.id }, by, times));
         return skipped.and_then(Result::ok).unwrap_or_default();
@@ -205,6 +213,23 @@ fn open_requests(shard: &mut Shard, repeat: Repeat, now_unix: i64, act: Act<'_>)
     // The room may have been paused during the silence, such as by a host that quit.
     if is_over && shard.level >= FeatureLevel::CONTROLS && !shard.rooms[code].is_playing() {
         events.push(shard.append(code, EventKind::Played, by, times));
+    }
+    events
+}
+
+/// Empties the queue of a room whose evening is over.
+pub(super) fn end_evening(shard: &mut Shard, act: Act<'_>) -> Vec<Event> {
+    let Act { code, by, times } = act;
+    let mut events = Vec::new();
+    for _ in 0..shard.rooms[code].queue_len_at(times.audible) {
+        let room = &shard.rooms[code];
+        let current = room.at(times.effective_in(room));
+        let Some(entry) = current.entry.map(|entry| entry.id) else { break };
+
+        // A song that has not begun stays out of the history, and its author is told.
+        let has_begun = current.position > Flicks::ZERO;
+        let command = if has_begun { Command::Skip { entry } } else { Command::Remove { entry } };
+        events.extend(shard.edit(code, &command, by, times).unwrap_or_default());
     }
     events
 }

@@ -2,10 +2,14 @@
 //!
 //! The leader works out what is due, and proposes it. Each occurrence is one log entry, which both acts and marks it as done.
 
+mod alarms;
 mod clips;
 mod firing;
+mod misses;
+mod open_start;
 mod speakers;
 mod times;
+mod warnings;
 
 use std::sync::Arc;
 
@@ -43,7 +47,9 @@ impl Feature for Schedules {
     const STORED_SINCE: FeatureLevel = FeatureLevel::HOUSE;
 
     fn level(change: Self::Change<'_>) -> FeatureLevel {
-        match change.kind {
+        match &change.kind {
+            Some(Kind::FollowStart(_)) => FeatureLevel::ALARMS,
+            Some(Kind::Fire(fire)) if fire.is_deserted => FeatureLevel::ALARMS,
             None
             | Some(
                 Kind::SaveTime(_)
@@ -63,7 +69,7 @@ impl Feature for Schedules {
             let code = &RoomCode::parse(&change.room).map_err(Malformed::from)?;
             let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
             let act = Act { code, by: &sender.author, times: proposal.times };
-            if !matches!(kind, Kind::Fire(_) | Kind::PlayDueClip(_)) {
+            if !matches!(kind, Kind::Fire(_) | Kind::FollowStart(_) | Kind::PlayDueClip(_)) {
                 check_user_name(act.by).map_err(Malformed::from)?;
                 shard.may_schedule(code, act.by)?;
             } else if proposal.caller.is_some() {
@@ -107,6 +113,7 @@ impl Feature for Schedules {
             schedule.times.retain(|time| time.by != person);
             schedule.clips.retain(|clip| clip.by != person);
             schedule.misses.clear();
+            schedule.open_start = None;
             if schedule.wall_text_by == person {
                 schedule.wall_text.clear();
                 schedule.wall_text_by.clear();
@@ -214,6 +221,7 @@ fn apply_kind(
         }
         Kind::WallText(text) => set_wall_text(shard.features.schedules.of_room(code), text, by)?,
         Kind::Fire(fire) => firing::fire(shard, fire, now_unix, act, applied)?,
+        Kind::FollowStart(seen) => open_start::follow(shard, seen, now_unix, act, applied),
         Kind::PlayDueClip(id) => {
             clips::play_due(shard, *id, act, applied);
             return Ok(0);

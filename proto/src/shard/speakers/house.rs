@@ -7,6 +7,7 @@ mod access;
 mod attach;
 mod sharing;
 mod view;
+mod waking;
 
 use super::{Edit, checked_volume};
 use crate::command::Rejection;

@@ -14,10 +14,10 @@ use log::library_change::Kind as Library;
 
 use super::jam::{ANN, Answer, Jam, NODE, code};
 
-const DUE: i64 = 1_798_786_800;
-const DATE: i32 = 20_270_101;
+pub const DUE: i64 = 1_798_786_800;
+pub const DATE: i32 = 20_270_101;
 
-fn weekly(action: &str) -> WeeklyTime {
+pub fn weekly(action: &str) -> WeeklyTime {
     let zone = "UTC".to_owned();
     WeeklyTime { days: vec![5], minute: 420, zone, action: action.into(), ..Default::default() }
 }
@@ -48,7 +48,7 @@ impl Jam {
         assert_eq!(self.ask(ANN, Library::ChangeParty(change)), Ok(()));
     }
 
-    fn occurrence(&self) -> log::FireTime {
+    pub fn occurrence(&self) -> log::FireTime {
         log::FireTime {
             id: 1,
             date: DATE,
@@ -58,11 +58,11 @@ impl Jam {
         }
     }
 
-    fn fire(&mut self, late_secs: i64) -> Answer {
+    pub fn fire(&mut self, late_secs: i64) -> Answer {
         self.schedule(NODE, Kind::Fire(self.occurrence()), DUE + late_secs)
     }
 
-    fn fire_library(&mut self, first: Song) -> Answer {
+    pub fn fire_library(&mut self, first: Song) -> Answer {
         let plan = log::ListPlan { selection: "library".into(), ..Default::default() };
         let whole = self.whole(&List::new(plan.clone(), ANN.into(), 0, first));
         let start = log::StartList { plan: Some(plan), seed: 0, first, now: true };
@@ -75,7 +75,7 @@ impl Jam {
         self.schedule(NODE, Kind::Fire(log::FireTime { list, ..self.occurrence() }), DUE)
     }
 
-    fn misses(&self) -> Vec<String> {
+    pub fn misses(&self) -> Vec<String> {
         let misses = &self.shard.schedule(&code()).expect("a schedule").misses;
         misses.iter().map(|miss| miss.reason.clone()).collect()
     }

@@ -57,15 +57,6 @@ impl ScheduledMusic {
         Ok(())
     }
 
-    /// Whether the time's music has no songs for `by` any more. A folder that is only offline may return in time.
-    pub(super) async fn is_gone(&self, code: &RoomCode, by: &Author, time: &WeeklyTime) -> bool {
-        if time.list.is_empty() {
-            return false;
-        }
-        let resolved = self.resolve(code, by, &mut time.clone()).await;
-        resolved.is_err_and(|error| error.code() == ErrorCode::ItemUnknown)
-    }
-
     /// Commits the operation that `op` makes of the start of a list, or of none for a station. `seed` decides a shuffle.
     pub(super) async fn start(
         &self,

@@ -1,13 +1,16 @@
 //! The leader fires the times that are due, and queues the announcements that repeat.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::metrics::labels::ShortHash;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_engine::time::presence::Presence;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_schedule::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -19,6 +22,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::calendar::{self, Occurrence};
+use super::follow::open_start_steps;
 use super::music::ScheduledMusic;
 use crate::library::changes::{Changes, operation};
 use crate::library::queueing::{Queueing, is_temporary};
@@ -37,6 +41,7 @@ const BORROWED_RETURN_SECS: i64 = 36;
 /// Each room fires in a task of its own, one time after the other, so that a slow source holds up no other room.
 pub struct RunSchedules {
     music: ScheduledMusic,
+    presence: Arc<Presence>,
     tasks: JoinSet<()>,
     running: BTreeMap<RoomCode, AbortHandle>,
     /// The term and the minute of the last look at the times. They become due only at full minutes.
@@ -46,9 +51,10 @@ pub struct RunSchedules {
 }
 
 impl RunSchedules {
-    pub fn new(music: ScheduledMusic) -> Self {
+    pub fn new(music: ScheduledMusic, presence: Arc<Presence>) -> Self {
         Self {
             music,
+            presence,
             tasks: JoinSet::new(),
             running: BTreeMap::new(),
             checked: None,
@@ -83,13 +89,13 @@ impl Job for RunSchedules {
         let changes = self.music.queueing.changes.clone();
         let clips = state.due_clips(leader.clock.now());
         let now_unix = changes.people.now_unix();
+        let steps = open_start_steps(&state, &self.presence, now_unix);
         let checked = Some((term, now_unix.div_euclid(60)));
         if self.checked != checked {
             let music = self.music.clone();
-            let Ok(due) = changes.compute(move || Firing::all(&music, &state, now_unix)).await
-            else {
-                return;
-            };
+            let presence = self.presence.clone();
+            let finding = changes.compute(move || Firing::all(&music, &presence, &state, now_unix));
+            let Ok(due) = finding.await else { return };
             self.checked = checked;
             for firing in due {
                 let tasks = &mut self.tasks;
@@ -97,6 +103,12 @@ impl Job for RunSchedules {
                 running.or_insert_with(|| {
                     tasks.spawn(firing.run_backlog(leader.clone(), leading_since))
                 });
+            }
+        }
+        for (room, seen) in steps {
+            let op = change(&changes, &room, Kind::FollowStart(seen));
+            if let Err(error) = changes.propose(op).await {
+                return tracing::debug!(%error, "could not follow a scheduled start");
             }
         }
         for (room, id) in clips {
@@ -113,6 +125,7 @@ impl Job for RunSchedules {
 struct Firing {
     queueing: Queueing,
     music: ScheduledMusic,
+    presence: Arc<Presence>,
     room: RoomCode,
     stored: StoredTime,
     time: WeeklyTime,
@@ -121,13 +134,21 @@ struct Firing {
 
 impl Firing {
     /// The earliest of each room.
-    fn all(music: &ScheduledMusic, state: &Shard, now_unix: i64) -> Vec<Self> {
+    fn all(
+        music: &ScheduledMusic,
+        presence: &Arc<Presence>,
+        state: &Shard,
+        now_unix: i64,
+    ) -> Vec<Self> {
         let rooms = state.schedules();
-        rooms.filter_map(|(room, _)| Self::earliest(music, state, room, now_unix)).collect()
+        rooms
+            .filter_map(|(room, _)| Self::earliest(music, presence, state, room, now_unix))
+            .collect()
     }
 
     fn earliest(
         music: &ScheduledMusic,
+        presence: &Arc<Presence>,
         state: &Shard,
         room: &RoomCode,
         now_unix: i64,
@@ -136,6 +157,7 @@ impl Firing {
         (due.due_unix <= now_unix).then(|| Self {
             queueing: music.queueing.clone(),
             music: music.clone(),
+            presence: presence.clone(),
             room: room.clone(),
             stored: stored.clone(),
             time: stored.time.clone().unwrap_or_default(),
@@ -149,7 +171,7 @@ impl Firing {
             self.clone().run(leader.clone(), leading_since).await;
             let state = leader.group.read(Shard::clone);
             let now_unix = self.queueing.changes.people.now_unix();
-            match Self::earliest(&self.music, &state, &self.room, now_unix) {
+            match Self::earliest(&self.music, &self.presence, &state, &self.room, now_unix) {
                 Some(next) if next.due.due_unix > self.due.due_unix => self = next,
                 _ => return,
             }
@@ -157,7 +179,9 @@ impl Firing {
     }
 
     async fn run(self, leader: Leader, leading_since: Instant) {
-        self.wait_for_speakers(leading_since).await;
+        if !self.follows_starts() {
+            self.wait_for_speakers(leading_since).await;
+        }
         // Empty, it has the log say that the time was too late.
         let mut failure = String::new();
         while self.late_secs() <= FireTime::LATE_SECS_MAX {
@@ -184,6 +208,11 @@ impl Firing {
             sleep(BACKOFF).await;
         }
         self.give_up(failure).await;
+    }
+
+    /// Whether speakers can join a start later.
+    fn follows_starts(&self) -> bool {
+        self.queueing.changes.group.read(Shard::level) >= FeatureLevel::ALARMS
     }
 
     /// Just after an outage, the lists lack speakers that are on, and still have some that are off.
@@ -237,6 +266,7 @@ impl Firing {
             read_at: changes.clock.now().0,
             failure,
             list,
+            is_deserted: self.follows_starts() && !self.presence.has_listeners(&self.room),
         };
         change(changes, &self.room, Kind::Fire(fire))
     }

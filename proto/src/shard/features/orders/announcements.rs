@@ -57,6 +57,32 @@ impl Shard {
         self.store_order(order, Cause::Edit(None), act)
     }
 
+    /// The announcements behind the current song.
+    pub(in crate::shard::features) fn waiting_announcements(&self, act: Act<'_>) -> Vec<Row> {
+        let requests = self.order_for(act).map(|order| order.requests).unwrap_or_default();
+        requests.into_iter().filter(|row| row.by.is_announcement()).collect()
+    }
+
+    /// Brings back the announcements that a clear has just removed. Undoing it then leaves them out.
+    pub(in crate::shard::features) fn keep_announcements(
+        &mut self,
+        rows: Vec<Row>,
+        act: Act<'_>,
+    ) -> Vec<Event> {
+        if rows.is_empty() {
+            return Vec::new();
+        }
+        if let Some(mut cleared) = self.features.orders.cleared.get(act.code).cloned() {
+            cleared.requests.retain(|row| !row.by.is_announcement());
+            self.features.orders.cleared.insert(act.code, cleared);
+        }
+
+        let act = Act { by: &Author::announcer(), ..act };
+        let Ok(mut order) = self.order_for(act) else { return Vec::new() };
+        order.requests.splice(0..0, rows);
+        self.store_order(order, Cause::Edit(None), act)
+    }
+
     /// Clears all but the song that follows the current announcement. `None`: there is no such song, and nothing has changed.
     pub(in crate::shard::features) fn clear_after_announced_song(
         &mut self,

@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use super::Act;
 use super::entries::Cause;
+use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::denial::Denial;
-use crate::event::{Event, Song};
+use crate::event::{Event, EventKind, Song};
 use crate::ids::{EntryId, RoomCode};
+use crate::level::FeatureLevel;
 use crate::library::ItemId;
 use crate::limits::QUEUE_ENTRIES_MAX;
 use crate::order::{List, Order, Row, RowId};
@@ -116,6 +118,7 @@ impl Shard {
             kept_at,
             ..order.before_start(start.now)
         });
+        let unplayed = if start.now { self.spare_current(&mut order, act) } else { None };
         order.start(list);
         let first = RowId::List(start.first);
         if start.now {
@@ -123,14 +126,53 @@ impl Shard {
             order.jump(first)?;
             order.set_history_aside(cuts_request);
         }
-        let cause = if start.now { Cause::Jump } else { Cause::Edit(None) };
-        let (mut events, entry) = self.store_with_entry(order, first, cause, act)?;
+        let (mut events, entry) = match unplayed {
+            Some(unplayed) => self.store_in_place_of(unplayed, order, first, act)?,
+            None if start.now => self.store_with_entry(order, first, Cause::Jump, act)?,
+            None => self.store_with_entry(order, first, Cause::Edit(None), act)?,
+        };
         events.extend(self.end_station(act.code, act.times));
         self.features.orders.cleared.remove(act.code);
         if let Some(replaced) = replaced {
             self.remember_replaced(replaced, act);
         }
         Ok((events, entry))
+    }
+
+    /// A scheduled list would cut off the current song, with nobody there to choose that. So a
+    /// request or an announcement goes back to wait. Returns its entry, if it has one.
+    fn spare_current(&self, order: &mut Order, act: Act<'_>) -> Option<EntryId> {
+        if !act.times.is_scheduled || self.level < FeatureLevel::ALARMS {
+            return None;
+        }
+        let row = order.current.as_ref()?;
+        let is_asked_for = row.is_request() && !row.is_automatic && !row.yields_to_list();
+        if !is_asked_for && !row.by.is_announcement() {
+            return None;
+        }
+
+        let room = &self.rooms[act.code];
+        let current = room.at(act.times.effective_in(room)).entry.map(|entry| entry.id);
+        let entry = current.filter(|entry| order.row_of(*entry) == Some(row.id));
+        order.defer_current();
+        entry
+    }
+
+    /// Plays `row` at once. The entry that it replaces stays out of the history.
+    fn store_in_place_of(
+        &mut self,
+        entry: EntryId,
+        order: Order,
+        row: RowId,
+        act: Act<'_>,
+    ) -> Added {
+        let cause = Cause::Skip(EventKind::Removed { entry });
+        let upkeep = Act { by: &Author::upkeep(), ..act };
+        let (mut events, first) = self.store_with_entry(order, row, cause, upkeep)?;
+        if !self.rooms[act.code].is_playing() {
+            events.push(self.append(act.code, EventKind::Played, act.by, act.times));
+        }
+        Ok((events, first))
     }
 
     /// Ends a list or an album after its songs that are queued. Its author may do that, or a DJ.

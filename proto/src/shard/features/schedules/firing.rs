@@ -2,6 +2,8 @@
 //!
 //! A time acts through the code that applies people's commands, with the rights of the person who has saved it.
 
+use super::misses::push_bounded;
+use super::open_start::{self, Begun};
 use super::speakers;
 use super::times::Action;
 use crate::author::{Author, User};
@@ -11,9 +13,9 @@ use crate::error_code::ErrorCode;
 use crate::event::EventKind;
 use crate::ids::RoomCode;
 use crate::level::FeatureLevel;
-use crate::live::Kind;
+use crate::live::{Hold, Kind};
 use crate::shard::answers::Sender;
-use crate::shard::features::evenings::set_last_song;
+use crate::shard::features::evenings::{end_evening, set_last_song};
 use crate::shard::features::orders::Act;
 use crate::shard::{Applied, Outcome, Shard, Times};
 use crate::time::SharedTime;
@@ -24,8 +26,6 @@ use crate::wire::v1::{MissedTime, WeeklyTime};
 
 /// A month of a daily time. A list rather than the last date, so that a clock that was far ahead once blocks nothing afterwards.
 const SETTLED_DATES_MAX: usize = 32;
-const MISSES_MAX: usize = 20;
-const REASON_CHARS_MAX: usize = 400;
 const TOO_LATE: &str =
     "it was over ten minutes late; the server may have been off, asleep or without a majority";
 
@@ -72,75 +72,89 @@ pub(super) fn fire(
     let now_unix = now_unix.saturating_add(waited_ms.max(0) / 1000);
     let is_late = now_unix.saturating_sub(fire.due_unix) > FireTime::LATE_SECS_MAX;
     let times = Times { is_scheduled: shard.level >= FeatureLevel::SCHEDULED, ..times };
+    let schedule = shard.features.schedules.of_room(code);
+    push_bounded(&mut schedule.times[at].settled_dates, fire.date, SETTLED_DATES_MAX);
+
     let mut has_fired = fire.failure.is_empty() && !is_late;
     let problems = if has_fired {
         let by = &shard.scheduler_of(code, &stored)?;
-        perform(shard, &time, fire, now_unix, Act { code, by, times }, applied)?
+        let act = Act { code, by, times };
+        let mut problems = perform(shard, &time, fire, now_unix, act, applied)?;
+
+        // The room has moved on, so an earlier start calls no more speakers.
+        shard.features.schedules.of_room(code).open_start = None;
+        if shard.level >= FeatureLevel::ALARMS && Action::of(&time)? == Action::Start {
+            let begun = Begun { stored: &stored, fire, now_unix, problems };
+            open_start::open(shard, begun, act, applied);
+            return Ok(());
+        }
+        problems.extend(speakers::send_all(shard, &time, act, applied));
+        problems
     } else if !fire.failure.is_empty() {
         vec![fire.failure.clone()]
-    } else if close_late(shard, &stored, fire, Act { times, ..act }, applied) {
+    } else if let Some(left_out) = close_late(shard, &stored, fire, Act { times, ..act }, applied) {
         has_fired = true;
-        Vec::new()
+        left_out
     } else {
         vec![TOO_LATE.to_owned()]
     };
 
     let schedule = shard.features.schedules.of_room(code);
-    let stored = &mut schedule.times[at];
-    push_bounded(&mut stored.settled_dates, fire.date, SETTLED_DATES_MAX);
-    if let Some(time) = stored.time.as_mut().filter(|_| has_fired) {
+    if has_fired && let Some(time) = &mut schedule.times[at].time {
         time.fired_unix = now_unix;
     }
     if !problems.is_empty() {
-        schedule.last_miss += 1;
-        let miss = MissedTime {
-            number: schedule.last_miss,
+        schedule.add_miss(MissedTime {
             time: time.id,
             due_unix: fire.due_unix,
             action: time.action,
             partly: has_fired,
-            reason: problems.join("; ").chars().take(REASON_CHARS_MAX).collect(),
-        };
-        push_bounded(&mut schedule.misses, miss, MISSES_MAX);
+            reason: problems.join("; "),
+            ..MissedTime::default()
+        });
     }
     Ok(())
 }
 
-/// Leaves the room as a pause or a last song would have if it had fired in time. Returns whether it has done that.
+/// Leaves the room as a pause or a last song would have if it had fired in time. If it has done
+/// that, it returns what had to be left out.
 fn close_late(
     shard: &mut Shard,
     stored: &StoredTime,
     fire: &FireTime,
     act: Act<'_>,
     applied: &mut Applied,
-) -> bool {
-    let Some(time) = &stored.time else { return false };
-    let Ok(action) = Action::of(time) else { return false };
+) -> Option<Vec<String>> {
+    let time = stored.time.as_ref()?;
+    let action = Action::of(time).ok()?;
     if shard.level < FeatureLevel::SCHEDULED || action == Action::Start {
-        return false;
+        return None;
     }
-    let Ok(by) = shard.scheduler_of(act.code, stored) else { return false };
+    let by = shard.scheduler_of(act.code, stored).ok()?;
     let act = Act { by: &by, ..act };
+
     // A refusal must become a miss. An occurrence that stayed pending would hold up the room's later ones.
     let mut closed = shard.clone();
     let mut steps = Applied::only(Outcome::Nothing);
-    if perform(&mut closed, time, fire, fire.due_unix, act, &mut steps).is_err() {
-        return false;
-    }
+    let mut problems = perform(&mut closed, time, fire, fire.due_unix, act, &mut steps).ok()?;
+
     // The last song would be over by now.
-    let room = &closed.rooms[act.code];
-    let current = room.at(act.times.effective_in(room)).entry.map(|entry| entry.id);
-    if let Some(entry) = current.filter(|_| action == Action::LastSong)
-        && send(&mut closed, &Command::Skip { entry }, act, &mut steps).is_err()
-    {
-        return false;
+    if action == Action::LastSong && closed.level >= FeatureLevel::ALARMS {
+        problems.extend(dropped_announcements(&closed, act));
+        steps.events.push((act.code.clone(), end_evening(&mut closed, act)));
+    } else if action == Action::LastSong {
+        let room = &closed.rooms[act.code];
+        if let Some(entry) = room.at(act.times.effective_in(room)).entry {
+            send(&mut closed, &Command::Skip { entry: entry.id }, act, &mut steps).ok()?;
+        }
     }
+
     *shard = closed;
     applied.events.extend(steps.events);
-    true
+    Some(problems)
 }
 
-/// Returns what had to be left out.
+/// Does all but sending the room to speakers. Returns what had to be left out.
 fn perform(
     shard: &mut Shard,
     time: &WeeklyTime,
@@ -150,35 +164,72 @@ fn perform(
     applied: &mut Applied,
 ) -> Result<Vec<String>, Rejection> {
     let Act { code, by, times } = act;
-    let action = Action::of(time)?;
-    if action == Action::Pause {
-        return pause(shard, Act { by: &Author::schedule(), ..act }, applied).map(|()| Vec::new());
-    }
-    // A start opens the requests that the last song has closed.
     let party = ChangeParty { room: code.to_string(), now_unix, kind: None };
-    set_last_song(shard, &party, action == Action::LastSong, by, times, applied)?;
-    if action == Action::LastSong {
-        return Ok(Vec::new());
-    }
-    let kind = by.id().and_then(|id| shard.people.get(id)).map(|person| person.kind);
-    let sender = Sender { author: by.clone(), kind, operates: false };
     let mut problems = Vec::new();
+    match Action::of(time)? {
+        Action::Pause => pause(shard, Act { by: &Author::schedule(), ..act }, applied)?,
+        Action::LastSong => {
+            set_last_song(shard, &party, true, by, times, applied)?;
+            // Nobody may be there to stop the sender at closing time.
+            let pipe = shard.rooms[code].live().filter(|live| live.kind != Kind::Station);
+            if let Some(entry) = pipe.map(|live| live.stream)
+                && shard.level >= FeatureLevel::ALARMS
+            {
+                send(shard, &Command::Skip { entry }, act, applied)?;
+            }
+        }
+        Action::Start => {
+            if shard.level >= FeatureLevel::ALARMS && shard.is_new_evening(code, now_unix) {
+                problems.extend(dropped_announcements(shard, act));
+            }
+            // A start opens the requests that the last song has closed.
+            set_last_song(shard, &party, false, by, times, applied)?;
+            problems.extend(start_music(shard, time, fire, act, applied)?);
+        }
+    }
+    Ok(problems)
+}
+
+/// Returns why the music does not play, if it does not.
+fn start_music(
+    shard: &mut Shard,
+    time: &WeeklyTime,
+    fire: &FireTime,
+    act: Act<'_>,
+    applied: &mut Applied,
+) -> Result<Option<String>, Rejection> {
+    let Act { code, by, times } = act;
     if time.list.is_empty() {
         let room = &shard.rooms[code];
         let entry = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
         send(shard, &Command::Play { entry }, act, applied)?;
-        if entry.is_none() && !has_more_to_play(shard, act) {
-            problems.push("the room had nothing to play; choose music for this time".to_owned());
-        }
-    } else if let Some(station) = shard.scheduled_station(time, by)?.cloned() {
-        start_station(shard, station, &sender, act, applied)?;
-    } else {
-        let list = fire.list.as_ref().ok_or(Malformed::Missing("the list"))?;
-        problems.extend(end_paused_pipe(shard, act, applied)?);
-        shard.change_order(list, &sender, times, applied)?;
+        let is_silent = entry.is_none() && !has_more_to_play(shard, code, times.audible);
+        let problem = "the room had nothing to play; choose music for this time";
+        return Ok(is_silent.then(|| problem.to_owned()));
     }
-    problems.extend(speakers::send_all(shard, time, act, applied));
-    Ok(problems)
+
+    let kind = by.id().and_then(|id| shard.people.get(id)).map(|person| person.kind);
+    let sender = Sender { author: by.clone(), kind, operates: false };
+    if let Some(station) = shard.scheduled_station(time, by)?.cloned() {
+        start_station(shard, station, &sender, act, applied)?;
+        return Ok(None);
+    }
+
+    let list = fire.list.as_ref().ok_or(Malformed::Missing("the list"))?;
+    let problem = end_paused_pipe(shard, act, applied)?;
+    end_interrupted_station(shard, act, applied)?;
+    shard.change_order(list, &sender, times, applied)?;
+    Ok(problem)
+}
+
+/// Names the announcements that end with an evening, without having played.
+fn dropped_announcements(shard: &Shard, act: Act<'_>) -> Vec<String> {
+    let room = &shard.rooms[act.code];
+    let queue = room.queue_at(act.times.effective_in(room));
+    let announcements = queue.iter().filter(|entry| entry.added_by.is_announcement());
+    announcements
+        .map(|entry| format!("the evening was over before the announcement '{}'", entry.title))
+        .collect()
 }
 
 /// It also takes over an earlier pause, because some of those end by themselves: an idle one, and that of a host that quit.
@@ -228,6 +279,21 @@ fn end_paused_pipe(
     send(shard, &skip, act, applied).map(|()| None)
 }
 
+/// The request that interrupts a station makes way for the list, and the station would then resume.
+fn end_interrupted_station(
+    shard: &mut Shard,
+    act: Act<'_>,
+    applied: &mut Applied,
+) -> Result<(), Rejection> {
+    let station = shard.rooms[act.code].live().filter(|live| live.hold == Some(Hold::Interrupted));
+    match station.map(|live| live.stream) {
+        Some(entry) if shard.level >= FeatureLevel::ALARMS => {
+            send(shard, &Command::Skip { entry }, act, applied)
+        }
+        _ => Ok(()),
+    }
+}
+
 fn send(
     shard: &mut Shard,
     command: &Command,
@@ -240,16 +306,9 @@ fn send(
 }
 
 /// Whether a room with an empty queue has live sound, or is about to be filled by the leader.
-fn has_more_to_play(shard: &Shard, act: Act<'_>) -> bool {
-    let radio = shard.library.radio.room(act.code);
+pub(super) fn has_more_to_play(shard: &Shard, code: &RoomCode, at: SharedTime) -> bool {
+    let radio = shard.library.radio.room(code);
     radio.is_some_and(|radio| radio.autoplay || radio.station.is_some())
-        || shard.rooms[act.code].live().is_some()
-        || shard.has_unqueued_songs(act.code, act.times.audible)
-}
-
-fn push_bounded<T>(list: &mut Vec<T>, item: T, max: usize) {
-    list.push(item);
-    if list.len() > max {
-        list.remove(0);
-    }
+        || shard.rooms[code].live().is_some()
+        || shard.has_unqueued_songs(code, at)
 }

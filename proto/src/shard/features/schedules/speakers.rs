@@ -1,14 +1,17 @@
 //! The speakers of a weekly time. They are house speakers, because only those keep their ids from one run to the next.
 
+use std::fmt::Display;
+
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
-use crate::ids::check_text;
+use crate::ids::{PersonId, RoomCode, check_text};
 use crate::limits::USER_NAME_BYTES_MAX;
 use crate::shard::features::orders::Act;
 use crate::shard::{Applied, Shard};
+use crate::wire::log::v1::AwaitedSpeaker;
 use crate::wire::v1::{HouseSpeaker, ScheduledSpeaker, WeeklyTime};
 
 const SPEAKERS_MAX: usize = 16;
@@ -64,7 +67,8 @@ fn find(house: &[HouseSpeaker], asked: &ScheduledSpeaker) -> Result<ScheduledSpe
     Err(Rejection::other(ErrorCode::Invalid, message))
 }
 
-/// Sends the room to each speaker that can take it. Returns why the others cannot.
+/// Below [`FeatureLevel::ALARMS`](crate::level::FeatureLevel::ALARMS): sends the room to each speaker that can take it.
+/// Returns why the others cannot.
 pub(super) fn send_all(
     shard: &mut Shard,
     time: &WeeklyTime,
@@ -78,8 +82,59 @@ pub(super) fn send_all(
         if let Err(refusal) =
             shard.send_house_speaker(person, id, code, time.volume, times, applied)
         {
-            problems.push(format!("it did not play on {name}: {refusal}"));
+            problems.push(problem(name, &refusal));
         }
     }
     problems
+}
+
+/// What has become of a speaker that an open start waits for.
+pub(super) enum Call {
+    /// It is not running.
+    Away,
+    /// This run of it has just been sent the room.
+    Sent {
+        run: String,
+    },
+    /// It was sent the room earlier, and does not sound yet.
+    Preparing,
+    /// It has taken the sound, or somebody has stopped it or sent it elsewhere.
+    Answered,
+    Refused(Rejection),
+}
+
+/// Sends the room to a speaker, once for each of its runs.
+pub(super) fn call(
+    shard: &mut Shard,
+    speaker: &AwaitedSpeaker,
+    volume: Option<u32>,
+    act: Act<'_>,
+    applied: &mut Applied,
+) -> Call {
+    let Act { code, by, times } = act;
+    let Some(person) = by.id() else { return Call::Refused(Denial::NeedsLogin.into()) };
+    let row = match shard.shared_row(person, &speaker.id) {
+        Ok(Some(row)) => row,
+        Ok(None) => return Call::Away,
+        Err(refusal) => return Call::Refused(refusal),
+    };
+    if row.id == speaker.run {
+        return if row.asked_room == code.as_str() { Call::Preparing } else { Call::Answered };
+    }
+
+    let run = row.id.clone();
+    match shard.send_house_speaker(person, &speaker.id, code, volume, times, applied) {
+        Ok(()) => Call::Sent { run },
+        Err(refusal) => Call::Refused(refusal),
+    }
+}
+
+/// The speaker that a time wakes if it names none.
+pub(super) fn idle_one(shard: &Shard, owner: PersonId, code: &RoomCode) -> Option<AwaitedSpeaker> {
+    let record = shard.wakeable_speakers(owner, code).find(|record| shard.is_idle(record, code))?;
+    Some(AwaitedSpeaker { id: record.id.clone(), name: record.name.clone(), run: String::new() })
+}
+
+pub(super) fn problem(name: &str, why: &dyn Display) -> String {
+    format!("it did not play on {name}: {why}")
 }

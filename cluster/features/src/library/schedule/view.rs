@@ -1,0 +1,101 @@
+//! A schedule as its room's owner sees it, with the reasons why a time would not fire.
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::author::{Author, User};
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{RoomCode, TrackId};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::{StoredClip, StoredTime};
+use jam_proto::wire::v1 as wire;
+
+use super::{ScheduleService, calendar};
+use crate::library::queueing::is_temporary;
+
+impl ScheduleService {
+    pub(super) async fn view(
+        &self,
+        state: &Shard,
+        code: &RoomCode,
+        reader: &Author,
+    ) -> Result<wire::RoomSchedule, ApiError> {
+        state.may_schedule(code, reader)?;
+        let keeps_times = state.keeps_times(code);
+        let mut view = wire::RoomSchedule { keeps_times, ..Default::default() };
+        let Some(schedule) = state.schedule(code) else { return Ok(view) };
+
+        view.announcements = schedule.clips.iter().map(|it| shown_clip(state, it)).collect();
+        view.misses.clone_from(&schedule.misses);
+        view.wall_text.clone_from(&schedule.wall_text);
+
+        let now_unix = self.queueing.changes.people.now_unix();
+        if let Some((stored, due)) = calendar::earliest(schedule, now_unix) {
+            view.next_time = stored.time.as_ref().map_or(0, |time| time.id);
+            view.next_due_unix = due.due_unix;
+        }
+
+        let reader = User::of(reader).to_string();
+        for stored in &schedule.times {
+            let mut time = shown_time(stored, &reader, now_unix);
+            if !time.off {
+                view.warnings.extend(state.time_warnings(code, stored));
+            }
+            if let Ok(by) = state.scheduler_of(code, stored) {
+                self.check_music(code, &by, &mut time, &mut view).await;
+            }
+            view.times.push(time);
+        }
+        Ok(view)
+    }
+
+    /// Gives a time the present title of its music, or warns that this cannot be played.
+    async fn check_music(
+        &self,
+        code: &RoomCode,
+        by: &Author,
+        time: &mut wire::WeeklyTime,
+        view: &mut wire::RoomSchedule,
+    ) {
+        if time.list.is_empty() {
+            return;
+        }
+        let Err(error) = self.music.resolve(code, by, time).await else { return };
+        if time.off || is_temporary(&error) {
+            return;
+        }
+
+        let mut warning = wire::TimeWarning { time: time.id, ..Default::default() };
+        if error.code() == ErrorCode::ItemUnknown {
+            view.without_music.push(time.id);
+            warning.text = "can't fire, because its music is gone".to_owned();
+        } else {
+            // A folder that is offline may return in time.
+            warning.partly = error.code() == ErrorCode::NotCopied;
+            warning.text = format!("can't start its music now: {error}");
+        }
+        view.warnings.push(warning);
+    }
+}
+
+fn shown_time(stored: &StoredTime, reader: &str, now_unix: i64) -> wire::WeeklyTime {
+    let mut time = stored.time.clone().unwrap_or_default();
+    let next = calendar::pending(stored, now_unix).into_iter().find(|it| it.due_unix > now_unix);
+    time.next_unix = next.map_or(0, |it| it.due_unix);
+    // The id of a playlist is also its link, which does not pass to the room's next owner.
+    if stored.by != reader {
+        time.list.clear();
+    }
+    time
+}
+
+fn shown_clip(state: &Shard, clip: &StoredClip) -> wire::Announcement {
+    let id = TrackId::from_wire(&clip.track).ok();
+    let track = id.and_then(|id| state.track(&id));
+    wire::Announcement {
+        id: clip.id,
+        track: hex::encode(&clip.track),
+        title: clip.title.clone(),
+        every_minutes: clip.every_minutes,
+        length_ms: track.map_or(0, |it| it.frames * 1000 / u64::from(it.sample_rate.max(1))),
+        lost: id.is_some_and(|id| state.is_lost(&id)),
+    }
+}

@@ -1,0 +1,273 @@
+//! Follows a start until it is heard on all its speakers, or until it is ten minutes late.
+//!
+//! The music begins on time. The leader then logs what it sees of the room, whenever that changes
+//! anything here. The owner is told as soon as something is wrong, and that report is replaced or
+//! withdrawn if a speaker joins later.
+
+use super::speakers::{self, Call};
+use crate::author::Author;
+use crate::command::Command;
+use crate::ids::{PersonId, RoomCode};
+use crate::room::Action;
+use crate::shard::features::orders::Act;
+use crate::shard::{Applied, Outcome, Shard, Times};
+use crate::wire::log::v1::{AwaitedSpeaker, FireTime, FollowStart, OpenStart, StoredTime};
+use crate::wire::v1::{MissedTime, WeeklyTime};
+
+/// A speaker has this long to join the room and to fetch the song.
+const READY_SECS: i64 = 20;
+
+impl Shard {
+    /// Whether logging what the leader sees would change a room's open start, or the room.
+    #[doc(hidden)]
+    pub fn changes_open_start(&self, code: &RoomCode, seen: &FollowStart, now_unix: i64) -> bool {
+        let stamp = self.last_stamp;
+        let times = Times { stamp, audible: stamp, aged: self.aged(stamp), is_scheduled: false };
+        let act = Act { code, by: &Author::default(), times };
+
+        let mut trial = self.clone();
+        let mut applied = Applied::only(Outcome::Nothing);
+        follow(&mut trial, seen, now_unix, act, &mut applied);
+
+        let has_events = applied.events.iter().any(|(_, events)| !events.is_empty());
+        has_events || trial.schedule(code) != self.schedule(code)
+    }
+}
+
+/// A start that is being followed, while it is out of its schedule.
+struct Follower<'a> {
+    shard: &'a mut Shard,
+    applied: &'a mut Applied,
+    /// In the name of the person who has saved the time.
+    act: Act<'a>,
+    time: &'a WeeklyTime,
+    start: OpenStart,
+    now_unix: i64,
+}
+
+/// A start whose music has just begun.
+pub(super) struct Begun<'a> {
+    pub stored: &'a StoredTime,
+    pub fire: &'a FireTime,
+    pub now_unix: i64,
+    /// What had to be left out of the music.
+    pub problems: Vec<String>,
+}
+
+/// Sends the room to the speakers that are there, and keeps the start open for the others.
+pub(super) fn open(shard: &mut Shard, begun: Begun<'_>, act: Act<'_>, applied: &mut Applied) {
+    let Begun { stored, fire, now_unix, problems } = begun;
+    let time = &stored.time.clone().unwrap_or_default();
+    let awaited = time.speakers.iter().map(|speaker| AwaitedSpeaker {
+        id: speaker.id.clone(),
+        name: speaker.name.clone(),
+        run: String::new(),
+    });
+    let start = OpenStart {
+        time: time.id,
+        version: stored.version,
+        due_unix: fire.due_unix,
+        began_unix: now_unix,
+        fired_before_unix: time.fired_unix,
+        called_unix: now_unix,
+        speakers: awaited.collect(),
+        problems,
+        ..OpenStart::default()
+    };
+
+    let mut follower = Follower { shard, applied, act, time, start, now_unix };
+    let has_called = follower.call_speakers();
+    follower.report(Verdict { is_unheard: fire.is_deserted && !has_called, is_overdue: false });
+    follower.keep_open();
+}
+
+/// Takes the next step of a room's open start.
+pub(super) fn follow(
+    shard: &mut Shard,
+    seen: &FollowStart,
+    now_unix: i64,
+    act: Act<'_>,
+    applied: &mut Applied,
+) {
+    let schedule = shard.features.schedules.of_room(act.code);
+    let Some(start) = schedule.open_start.take_if(|it| it.due_unix == seen.due_unix) else {
+        return;
+    };
+
+    // If the time was changed or the room has a new owner, the start ends with its last report.
+    let is_unchanged = |it: &&StoredTime| it.id() == start.time && it.version == start.version;
+    let Some(stored) = schedule.times.iter().find(is_unchanged).cloned() else { return };
+    let Ok(by) = shard.scheduler_of(act.code, &stored) else { return };
+
+    let time = &stored.time.unwrap_or_default();
+    let act = Act { by: &by, times: Times { is_scheduled: true, ..act.times }, ..act };
+    Follower { shard, applied, act, time, start, now_unix }.step(seen);
+}
+
+/// What is known of a start when it is reported.
+#[derive(Clone, Copy)]
+struct Verdict {
+    is_unheard: bool,
+    /// The speakers that were sent the room have had their time to get ready.
+    is_overdue: bool,
+}
+
+impl Follower<'_> {
+    fn step(mut self, seen: &FollowStart) {
+        // A muted speaker reports that it plays, too.
+        let muted = self.person().map_or(0, |it| self.shard.muted_speakers(it, self.act.code));
+        self.start.is_heard |= seen.playing as usize > muted;
+
+        let is_in_time = self.now_unix - self.start.due_unix <= FireTime::LATE_SECS_MAX;
+        let was_stopped = self.was_stopped();
+        if is_in_time && !was_stopped {
+            let has_called = self.call_speakers();
+            if has_called || seen.has_listeners {
+                self.resume();
+            }
+        }
+
+        let is_heard = self.start.is_heard;
+        let is_overdue = self.now_unix - self.start.called_unix >= READY_SECS;
+        let is_anyone_preparing = self.start.speakers.iter().any(|it| !it.run.is_empty());
+        if is_overdue || is_heard && !is_anyone_preparing {
+            self.report(Verdict { is_unheard: !is_heard, is_overdue });
+        }
+
+        let is_complete = is_heard && self.start.speakers.is_empty();
+        let has_expired = !is_in_time && is_overdue;
+        if !is_complete && !has_expired && !was_stopped {
+            self.keep_open();
+        }
+    }
+
+    /// Whether somebody has stopped the music. An alarm that was turned off must not ring again.
+    fn was_stopped(&self) -> bool {
+        let room = &self.shard.rooms[self.act.code];
+        let is_idle = room.stopped().is_some_and(|it| it.what == Action::PausedNobodyListening);
+        let awaits_listener = is_idle && !self.start.is_heard;
+        !room.is_sounding() && !awaits_listener
+    }
+
+    /// Ends the pause of a room that nobody has listened to.
+    fn resume(&mut self) {
+        let Act { code, by, times } = self.act;
+        let room = &self.shard.rooms[code];
+        if room.is_sounding() {
+            return;
+        }
+
+        let entry = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
+        // After a refusal nobody hears the start, which is reported.
+        if let Ok(events) = self.shard.edit(code, &Command::Play { entry }, by, times) {
+            self.applied.events.push((code.clone(), events));
+        }
+    }
+
+    /// Sends the room to the speakers that have come. Returns whether there was one.
+    fn call_speakers(&mut self) -> bool {
+        let Some(person) = self.person() else { return false };
+        self.await_idle_speaker(person);
+
+        let mut has_called = false;
+        for mut speaker in std::mem::take(&mut self.start.speakers) {
+            match speakers::call(self.shard, &speaker, self.time.volume, self.act, self.applied) {
+                Call::Sent { run } => {
+                    speaker.run = run;
+                    has_called = true;
+                }
+                Call::Away => speaker.run.clear(),
+                Call::Answered if self.start.is_heard => continue,
+                Call::Answered | Call::Preparing => {}
+                Call::Refused(refusal) => {
+                    self.start.problems.push(speakers::problem(&speaker.name, &refusal));
+                    continue;
+                }
+            }
+            self.start.speakers.push(speaker);
+        }
+
+        if has_called {
+            self.start.called_unix = self.now_unix;
+        }
+        has_called
+    }
+
+    /// A time that names no speaker wakes one, unless a speaker of its owner plays the room.
+    fn await_idle_speaker(&mut self, person: PersonId) {
+        if !self.time.speakers.is_empty() {
+            return;
+        }
+
+        // One that was woken and has gone may be busy when it returns, so it is chosen again.
+        self.start.speakers.retain(|speaker| !speaker.run.is_empty());
+        let needs_speaker = !self.start.is_heard
+            && self.start.speakers.is_empty()
+            && self.start.problems.is_empty()
+            && !self.shard.has_audible_speaker(person, self.act.code);
+        if needs_speaker {
+            self.start.speakers.extend(speakers::idle_one(self.shard, person, self.act.code));
+        }
+    }
+
+    /// Replaces the start's miss, if there is something else to say.
+    fn report(&mut self, verdict: Verdict) {
+        let reason = self.problems(verdict).join("; ");
+        let start = &mut self.start;
+        let schedule = self.shard.features.schedules.of_room(self.act.code);
+
+        let stored = schedule.times.iter_mut().find(|stored| stored.id() == start.time);
+        if let Some(time) = stored.and_then(|stored| stored.time.as_mut()) {
+            time.fired_unix =
+                if verdict.is_unheard { start.fired_before_unix } else { start.began_unix };
+        }
+
+        if reason == start.reported {
+            return;
+        }
+        schedule.misses.retain(|miss| miss.number != start.miss);
+        start.reported.clone_from(&reason);
+        if !reason.is_empty() {
+            start.miss = schedule.add_miss(MissedTime {
+                time: start.time,
+                due_unix: start.due_unix,
+                action: self.time.action.clone(),
+                partly: !verdict.is_unheard,
+                reason,
+                ..MissedTime::default()
+            });
+        }
+    }
+
+    fn problems(&self, verdict: Verdict) -> Vec<String> {
+        let mut problems = Vec::new();
+        if verdict.is_unheard {
+            problems.push("no device played it".to_owned());
+        }
+        problems.extend(self.start.problems.iter().cloned());
+
+        let lacks_speaker = self.time.speakers.is_empty() && self.start.problems.is_empty();
+        if verdict.is_unheard && lacks_speaker && self.person().is_some() {
+            problems.push("choose a speaker for this time".to_owned());
+        }
+
+        let is_named = |it: &&AwaitedSpeaker| self.time.speakers.iter().any(|own| own.id == it.id);
+        for AwaitedSpeaker { name, run, .. } in self.start.speakers.iter().filter(is_named) {
+            if run.is_empty() {
+                problems.push(speakers::problem(name, &format_args!("{name} is not running")));
+            } else if verdict.is_overdue {
+                problems.push(speakers::problem(name, &"check its sound card and its volume"));
+            }
+        }
+        problems
+    }
+
+    fn keep_open(self) {
+        self.shard.features.schedules.of_room(self.act.code).open_start = Some(self.start);
+    }
+
+    /// `None`: the cluster has no logins, and so no speakers.
+    fn person(&self) -> Option<PersonId> {
+        self.act.by.id()
+    }
+}

@@ -1,0 +1,95 @@
+//! What a scheduled start needs to know of a person's speakers.
+
+use crate::command::Rejection;
+use crate::ids::{DeviceId, PersonId, RoomCode};
+use crate::room::Room;
+use crate::shard::Shard;
+use crate::wire::log::v1::StoredHouseSpeaker;
+use crate::wire::v1::Speaker;
+
+/// The name of the login that `jam host` makes for itself, and so of its speaker.
+const HOST: &str = "jam host";
+
+impl Shard {
+    /// A house speaker's row, if it is running.
+    ///
+    /// # Errors
+    /// The person may not use it.
+    pub(in crate::shard) fn shared_row(
+        &self,
+        person: PersonId,
+        id: &str,
+    ) -> Result<Option<&Speaker>, Rejection> {
+        Ok(self.house_row(self.usable_speaker(person, id)?))
+    }
+
+    /// Whether the login of a house speaker has ended, so that it cannot return by itself.
+    pub(in crate::shard) fn is_logged_out(&self, id: &str) -> bool {
+        let record = self.speakers.house.get(id);
+        let device = record.and_then(|record| DeviceId::from_wire(&record.device).ok());
+        device.is_none_or(|device| self.people.of_device(device).is_none())
+    }
+
+    /// The running speakers of an owner that a start may wake without naming them: first those
+    /// that wait in its room, and then `jam host`.
+    pub(in crate::shard) fn wakeable_speakers(
+        &self,
+        owner: PersonId,
+        code: &RoomCode,
+    ) -> impl Iterator<Item = &StoredHouseSpeaker> {
+        let mut in_room = Vec::new();
+        let mut host = None;
+        for record in self.speakers.house.usable_by(owner) {
+            let Some(row) = self.house_row(record) else { continue };
+            if record.owner_id() != owner || row.is_bridge || row.stays_silent {
+                continue;
+            }
+            if row.room == code.as_str() {
+                in_room.push(record);
+            } else if record.name == HOST {
+                host = Some(record);
+            }
+        }
+        in_room.into_iter().chain(host)
+    }
+
+    /// Whether a start in this room would interrupt nothing by taking a speaker.
+    pub(in crate::shard) fn is_idle(&self, record: &StoredHouseSpeaker, code: &RoomCode) -> bool {
+        let other_room = self.room_played_by(record).filter(|room| room.code() != code);
+        let has_music =
+            |room: &Room| room.live().is_some() || room.queue_len_at(self.last_stamp) > 0;
+        other_room.is_none_or(|room| !room.is_sounding() || !has_music(room))
+    }
+
+    /// Whether one of a person's speakers plays a room aloud, or is about to.
+    pub(in crate::shard) fn has_audible_speaker(&self, person: PersonId, code: &RoomCode) -> bool {
+        let mut listed = self.speakers.of(person).into_iter().flat_map(|it| &it.speakers);
+        listed.any(|row| row.plays(code) && !row.is_silenced())
+            || self.has_house_speaker_in(person, code)
+    }
+
+    /// Whether a house speaker that a person may use plays a room aloud. Unlike a page, it is
+    /// likely to be there tomorrow.
+    pub(in crate::shard) fn has_house_speaker_in(&self, person: PersonId, code: &RoomCode) -> bool {
+        self.speakers.house.usable_by(person).any(|record| {
+            let is_aloud = self.house_row(record).is_some_and(|row| !row.is_silenced());
+            is_aloud && self.room_played_by(record).is_some_and(|room| room.code() == code)
+        })
+    }
+
+    /// How many of a person's speakers have the sound of a room, but are muted or at volume 0.
+    pub(in crate::shard) fn muted_speakers(&self, person: PersonId, code: &RoomCode) -> usize {
+        let sounding = self.speakers.of(person).into_iter().flat_map(|it| it.sounding());
+        sounding.filter(|row| row.room == code.as_str() && row.is_silenced()).count()
+    }
+}
+
+impl Speaker {
+    fn plays(&self, code: &RoomCode) -> bool {
+        self.asked_room == code.as_str() || self.sounds && self.room == code.as_str()
+    }
+
+    fn is_silenced(&self) -> bool {
+        self.muted || self.volume == 0
+    }
+}
