@@ -24,7 +24,7 @@ use crate::songs::order::Plan;
 use crate::songs::prepare::Preparer;
 use crate::songs::upload::upload;
 
-const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
+const PEEK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The schedule of one room.
 struct Editor<'a> {
@@ -62,25 +62,49 @@ pub(super) async fn run(
     }
 }
 
-/// What a room has scheduled, as lines of text. Empty if the user cannot read that.
-pub(super) async fn describe(options: &Options, target: &Target) -> Vec<String> {
+/// What closing a room would delete of its schedule.
+#[derive(Default)]
+pub(super) struct AtStake {
+    /// One for each time, each announcement and the wall's text.
+    pub lines: Vec<String>,
+    pub has_times: bool,
+}
+
+/// Empty if the user cannot read the schedule.
+pub(super) async fn at_stake(options: &Options, target: &Target) -> AtStake {
+    let Some(mut schedule) = peek(options, target).await else { return AtStake::default() };
+    if schedule.keeps_times {
+        schedule.times.clear();
+    }
+    AtStake { lines: show::lines(&schedule), has_times: !schedule.times.is_empty() }
+}
+
+/// What to tell an owner once they have handed the room over. They cannot read its times afterwards.
+pub(super) async fn handover_warning(options: &Options, target: &Target) -> Option<String> {
+    let schedule = peek(options, target).await?;
+    let first = schedule.times.iter().find(|time| !time.off)?;
+    Some(format!(
+        "the room's scheduled times do not fire until its new owner takes them over, as with `jam schedule on {}`",
+        first.id
+    ))
+}
+
+/// For a hint, so it neither fails nor takes long.
+async fn peek(options: &Options, target: &Target) -> Option<wire::RoomSchedule> {
     let user = options.user().unwrap_or_default();
     let asked = wire::ShowScheduleRequest { room: target.room.to_string(), user };
     let mut cluster = target.cluster.clone();
     let asking = cluster.ask("the schedule", async |node, _| {
         node.service(ScheduleClient::new).show(asked.clone()).await
     });
-    let Ok(Ok(schedule)) = timeout(DESCRIBE_TIMEOUT, asking).await else { return Vec::new() };
-    show::lines(&schedule)
+    timeout(PEEK_TIMEOUT, asking).await.ok()?.ok()
 }
 
 impl Editor<'_> {
     async fn times(&mut self, verb: TimeVerb) -> Result<(), Failure> {
         let time = match verb {
             TimeVerb::List => {
-                let schedule = self.read().await?;
-                show::all(&schedule, self.output);
-                self.warn_of_lost_speakers(&schedule.times).await;
+                show::all(&self.read().await?, self.output);
                 return Ok(());
             }
             TimeVerb::Remove { number } => return self.remove(number).await,
@@ -92,36 +116,16 @@ impl Editor<'_> {
             TimeVerb::Off { number } => wire::WeeklyTime { off: true, ..self.time(number).await? },
         };
         let reply = self.send(Change::Save(time)).await?;
-        let times = reply.schedule.unwrap_or_default().times;
-        let saved = times.into_iter().find(|time| time.id == reply.id);
+        let schedule = reply.schedule.unwrap_or_default();
+        let saved = schedule.times.iter().find(|time| time.id == reply.id).cloned();
         let saved = saved.unwrap_or(wire::WeeklyTime { id: reply.id, ..Default::default() });
-        self.output.show(|| json!(saved), || show::time(&saved));
+        self.output.show(|| json!(saved), || show::time(&saved, &schedule));
+        show::warnings(&saved, &schedule).iter().for_each(|warning| self.output.warn(warning));
         // The default room may not be the one that the user has in mind.
         if let Ok(view) = View::of(&mut self.target).await {
             self.output.remark(&format!("saved in {}", text::clean(view.room.name())));
         }
         Ok(())
-    }
-
-    /// Only a hint, so it does not fail.
-    async fn warn_of_lost_speakers(&mut self, times: &[wire::WeeklyTime]) {
-        if times.iter().all(|time| time.speakers.is_empty()) {
-            return;
-        }
-        let asking = self.target.cluster.ask("your speakers", async |node, _| {
-            node.speakers().list(wire::ListSpeakersRequest {}).await
-        });
-        let Ok(list) = asking.await else { return };
-        for time in times.iter().filter(|time| !time.off) {
-            let lost =
-                time.speakers.iter().filter(|it| list.house.iter().all(|own| own.id != it.id));
-            for speaker in lost {
-                let name = text::clean(&speaker.name);
-                let id = time.id;
-                self.output
-                    .warn(&format!("time {id} can't play on {name}, which you may no longer use"));
-            }
-        }
     }
 
     /// The id of the music that words stand for.

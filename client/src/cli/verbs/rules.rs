@@ -64,7 +64,7 @@ pub enum RuleVerb {
     Unban(MemberArgs),
     /// Close a room permanently, with its queue, history, invites and schedule
     #[command(
-        after_help = "Example:\n  jam close \"Friday night\"\n\nThis can't be undone, and jam does not ask for confirmation."
+        after_help = "Example:\n  jam close \"Friday night\"\n\nThis can't be undone. If that deletes scheduled times, jam asks first on a terminal, unless you give --json. The times of your personal room pass to your next one."
     )]
     Close {
         /// The room: its code or its whole name

@@ -7,16 +7,18 @@ use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{EntryId, RoomCode, check_user_name};
 use jam_proto::room::Action;
-use jam_proto::rules::{Access, MemberChange, Setting};
+use jam_proto::rules::{Access, MemberChange, Role, Setting};
 use jam_proto::wire::v1::SubmitReply;
 use serde_json::Value;
 
 use super::current::live_named;
 use super::{Edit, Editor, edit_json, nothing_current, song_of};
 use crate::commands::View;
+use crate::commands::prompt::confirm;
 use crate::commands::schedule;
 use crate::error::Failure;
 use crate::print::text;
+use crate::surroundings::is_stdin_terminal;
 
 /// Fewer characters of an id could be somebody's name.
 const ID_CHARS_MIN: usize = 8;
@@ -102,7 +104,14 @@ impl Editor<'_> {
             Edit::new(Command::Member { person, change }, done)
         };
         let intent = text::member_changed(&word.into(), change);
+        let warning = match change {
+            MemberChange::Role(Role::Owner) => {
+                schedule::handover_warning(self.options, &self.target).await
+            }
+            _ => None,
+        };
         let (settled, done) = self.settle(&intent, &intent, edit).await?;
+        warning.iter().for_each(|warning| self.output.warn(warning));
         let json = edit_json(&self.target.room, &settled);
         Ok(MemberChanged { room: settled.room, reply: settled.reply, json, done })
     }
@@ -110,13 +119,23 @@ impl Editor<'_> {
     /// `jam close`
     pub(in crate::commands) async fn close(&mut self) -> Result<(), Failure> {
         // An operator may close a room without being allowed to look at it.
-        let scheduled = schedule::describe(self.options, &self.target).await;
+        let schedule = schedule::at_stake(self.options, &self.target).await;
+        let asks = schedule.has_times && !self.output.is_json() && is_stdin_terminal();
+        if asks {
+            let lines = schedule.lines.join("\n");
+            confirm(
+                &format!("This room has a schedule:\n{lines}\nDelete it with the room?"),
+                false,
+            )?;
+            self.target.cluster.extend(self.options.deadline);
+        }
+
         let settled = self.send("close", &Command::Close).await?;
         self.target.closed();
         self.show(&settled, format!("closed the room {}", self.target.room));
-        if !scheduled.is_empty() {
+        if !asks && !schedule.lines.is_empty() {
             self.output.warn("its schedule was deleted too; set again what you still need:");
-            scheduled.iter().for_each(|line| self.output.warn(line));
+            schedule.lines.iter().for_each(|line| self.output.warn(line));
         }
         Ok(())
     }

@@ -13,7 +13,7 @@ const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 /// All that is set up.
 pub(super) fn lines(schedule: &RoomSchedule) -> Vec<String> {
     let RoomSchedule { times, announcements, wall_text, .. } = schedule;
-    let mut lines: Vec<String> = times.iter().map(time).collect();
+    let mut lines: Vec<String> = times.iter().map(|it| time(it, schedule)).collect();
     lines.extend(announcements.iter().map(announcement));
     if !wall_text.is_empty() {
         lines.push(format!("the wall says: {}", text::clean(wall_text)));
@@ -29,8 +29,8 @@ pub(super) fn all(schedule: &RoomSchedule, output: Output) {
         lines.push("nothing is scheduled; `jam schedule --help` has examples".to_owned());
     }
     output.show(|| json!(schedule), || lines.join("\n"));
-    for id in &schedule.without_music {
-        output.warn(&format!("the music of time {id} is gone; remove the time, and set a new one"));
+    for time in &schedule.times {
+        warnings(time, schedule).iter().for_each(|warning| output.warn(warning));
     }
     if let Some(warning) = overdue(schedule, Timestamp::now().as_second()) {
         output.warn(&warning);
@@ -38,6 +38,17 @@ pub(super) fn all(schedule: &RoomSchedule, output: Output) {
     if !misses.is_empty() {
         output.remark("`jam schedule dismiss` forgets the times that did not fire");
     }
+}
+
+/// Why a time would not go as planned.
+pub(super) fn warnings(time: &WeeklyTime, schedule: &RoomSchedule) -> Vec<String> {
+    let id = time.id;
+    if schedule.without_music.contains(&id) {
+        return vec![format!("the music of time {id} is gone; remove the time, and set a new one")];
+    }
+
+    let own = schedule.warnings.iter().filter(|warning| warning.time == id);
+    own.map(|warning| text::clean(&format!("time {id} {}", warning.text))).collect()
 }
 
 /// The list already shows the next date of a time that is still being tried, as if it had fired.
@@ -52,7 +63,7 @@ fn overdue(schedule: &RoomSchedule, now_unix: i64) -> Option<String> {
 }
 
 /// `  1  weekdays 07:00 Europe/Berlin: start Morning, on Bedroom at volume 30; next 2027-01-04 07:00 CET`
-pub(super) fn time(time: &WeeklyTime) -> String {
+pub(super) fn time(time: &WeeklyTime, schedule: &RoomSchedule) -> String {
     let mut what = match time.action.as_str() {
         "start" if time.list_title.is_empty() => "resume".to_owned(),
         "start" if time.shuffle => format!("shuffle {}", time.list_title),
@@ -66,8 +77,10 @@ pub(super) fn time(time: &WeeklyTime) -> String {
     if let Some(volume) = time.volume {
         what += &format!(" at volume {volume}");
     }
+    let is_blocked = schedule.warnings.iter().any(|it| it.time == time.id && !it.partly);
     let next = match time.next_unix {
         0 => "off".to_owned(),
+        _ if is_blocked => "can't fire".to_owned(),
         unix => format!("next {}", dates::minute(unix)),
     };
     let clock = format!("{:02}:{:02}", time.minute / 60, time.minute % 60);
@@ -125,6 +138,6 @@ mod tests {
             ..Default::default()
         };
         let wanted = "  2  Mon,Wed 07:05 UTC: start Morning, on Bedroom at volume 30; off";
-        assert_eq!(time(&alarm), wanted);
+        assert_eq!(time(&alarm, &RoomSchedule::default()), wanted);
     }
 }
