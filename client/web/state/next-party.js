@@ -15,9 +15,10 @@ export const namesOf = (speakers) => new Intl.ListFormat('en').format(speakers.m
 /** The house speakers on which the account plays this room. */
 export const speakersOfRoom = () => sound.speaker?.house.filter((it) => it.is_yours && it.room === visit.code) ?? [];
 
-/** This room's schedule, unless that is empty or cannot be read. */
+/** What closing this room would delete of its schedule, unless that is nothing or cannot be read. */
 export async function scheduleOfRoom() {
   const schedule = await rpc('Schedule/Show', { room: visit.code }).catch(() => null);
+  if (schedule?.keeps_times) schedule.times = [];
   return schedule?.times.length || schedule?.announcements.length || schedule?.wall_text ? schedule : null;
 }
 

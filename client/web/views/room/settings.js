@@ -185,7 +185,7 @@ function exits() {
   const close = async () => {
     const speakers = speakersOfRoom();
     const schedule = await scheduleOfRoom();
-    const lost = schedule ? ' So is its schedule, with all alarms and announcements.' : '';
+    const lost = schedule ? ` So is its schedule${schedule.times.length > 0 ? ', with its weekly times' : ''}.` : '';
     const kept = schedule ? ', with the same schedule' : '';
     const next = speakers.length > 0 ? ` You can then start the next party on ${namesOf(speakers)}${kept}.` : '';
     const about = `Its queue and its links are deleted for everybody.${lost}${next}`;

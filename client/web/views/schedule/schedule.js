@@ -1,8 +1,7 @@
 // What a room's owner sets up in advance: weekly times, announcements, and the text on the wall.
 
 import { upload } from '../../net/upload.js';
-import { changed, hasAccount, nodes, rpc } from '../../state/app.js';
-import { namesOf } from '../../state/next-party.js';
+import { changed, nodes, rpc } from '../../state/app.js';
 import { watchOrder } from '../../state/order.js';
 import { visit } from '../../state/visit.js';
 import { button, h, iconButton, lines, live, section } from '../../ui/dom.js';
@@ -11,16 +10,15 @@ import { ask, field } from '../../ui/forms.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { roomTabs } from '../room/status.js';
 import { editTime } from './time-form.js';
-import { ACTIONS, instantOf, nextOf, ownZone, whatOf, whenOf } from './wording.js';
+import { ACTIONS, instantOf, nextOf, ownZone, warningsOf, whatOf, whenOf, willFire } from './wording.js';
 
-/** @import {Announcement, HouseSpeaker, Input, MissedTime, RoomSchedule, ScheduleReply, WeeklyTime} from '../../wire.js' */
+/** @import {Announcement, Input, MissedTime, RoomSchedule, ScheduleReply, WeeklyTime} from '../../wire.js' */
 /** @typedef {{room: string, show: (reply: ScheduleReply) => void}} Editor */
 
 /** @param {import('../../types.js').Context} context */
 export async function scheduleView({ signal }) {
   const room = visit.code;
   let schedule = await rpc('Schedule/Show', { room });
-  const speakers = hasAccount() ? await rpc('Speakers/List').catch(() => null) : null;
   let version = 0;
   /** @param {RoomSchedule | null} latest */
   const take = (latest) => {
@@ -38,7 +36,7 @@ export async function scheduleView({ signal }) {
   const editor = { room, show: (reply) => take(reply.schedule) };
   const parts = () => [
     misses(editor, schedule.misses),
-    times(editor, schedule, speakers?.house),
+    times(editor, schedule),
     announcements(editor, schedule.announcements),
     wallText(editor, schedule.wall_text),
   ];
@@ -63,12 +61,12 @@ function misses({ room, show }, all) {
   return section('Missed', button('Dismiss', dismiss, { id: 'dismiss-misses' }), h('ul', { id: 'misses' }, rows));
 }
 
-/** @param {Editor} editor @param {RoomSchedule} schedule @param {HouseSpeaker[] | undefined} house */
-function times({ room, show }, schedule, house) {
-  const { times: all, without_music: withoutMusic, next_time: nextTime, next_due_unix: nextDue } = schedule;
+/** @param {Editor} editor @param {RoomSchedule} schedule */
+function times({ room, show }, schedule) {
+  const all = schedule.times;
   const save = (/** @type {Input<WeeklyTime>} */ time) => rpc('Schedule/SaveTime', { room, time }).then(show);
   const row = (/** @type {WeeklyTime} */ time) => {
-    const { id, off, zone, next_unix: next } = time;
+    const { id, off, zone } = time;
     const name = whenOf(time);
     const remove = async () => {
       show(await rpc('Schedule/Remove', { room, id }));
@@ -78,13 +76,8 @@ function times({ room, show }, schedule, house) {
     box.onchange = async () => {
       if (!(await attempt(() => save({ ...time, off: !off })))) box.checked = !off;
     };
-    const lost = time.speakers.filter((speaker) => house?.every((it) => it.id !== speaker.id));
-    const warnings = [
-      withoutMusic.includes(id) && 'Its music is gone; choose other music',
-      id === nextTime && nextDue * 1000 < Date.now() && 'Due, but it has not fired yet',
-      lost.length > 0 && `You may no longer use ${namesOf(lost)}`,
-    ];
-    const about = lines(name, whatOf(time), ...warnings, zone !== ownZone() && zone, next > 0 && nextOf(time));
+    const next = willFire(time, schedule) && nextOf(time);
+    const about = lines(name, whatOf(time), ...warningsOf(time, schedule), zone !== ownZone() && zone, next);
     const edit = () => attempt(() => editTime(time, save));
     return h(
       'li',

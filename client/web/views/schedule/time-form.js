@@ -2,11 +2,13 @@
 
 import { hasAccount, isGuest, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
+import { visit } from '../../state/visit.js';
 import { speakerName } from '../../texts.js';
 import { button, fill, h } from '../../ui/dom.js';
 import { capital } from '../../ui/format.js';
 import { ask, field, select, setting } from '../../ui/forms.js';
 import { attempt } from '../../ui/overlays.js';
+import { proposedSpeakers } from './proposal.js';
 import { ACTIONS, clockOf, DAYS, ownZone } from './wording.js';
 
 /** @import {Input, ScheduledSpeaker, WeeklyTime} from '../../wire.js' */
@@ -23,7 +25,7 @@ export async function editTime(known, save) {
     isGuest() ? [] : rpc('Stations/List').then((list) => list.stations),
   ]);
   const days = new Set(known?.days ?? [1, 2, 3, 4, 5]);
-  const speakers = speakerChoices(house, known?.speakers ?? []);
+  const speakers = speakerChoices(house, known ? known.speakers : proposedSpeakers(house, visit.code));
   const action = select(ACTIONS, known?.action ?? 'start', { id: 'time-action', name: 'action' });
   const lists = [
     ...playlists.map(({ row }) => row),
@@ -131,7 +133,11 @@ function speakerChoices(house, chosen) {
 
 /** @param {WeeklyTime | null} known @param {(ScheduledSpeaker & {isOn: boolean})[]} speakers */
 function speakerFields(known, speakers) {
-  if (speakers.length === 0) return [h('p', 'quiet small', 'It plays on the devices that are in the room then.')];
+  if (speakers.length === 0) {
+    const warning =
+      'You have no speaker that stays on. It plays only on devices that are in the room then, such as this page.';
+    return [h('p', { id: 'no-speaker', className: 'quiet small' }, warning)];
+  }
   const limits = { type: 'number', min: '0', max: '100', required: false, placeholder: 'As it is then' };
   return [
     ...speakers.map(({ id, name, isOn }) => setting(`Play on ${speakerName(name)}`, switchBox(id, isOn))),

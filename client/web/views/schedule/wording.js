@@ -2,7 +2,7 @@
 
 import { speakerName } from '../../texts.js';
 
-/** @import {WeeklyTime} from '../../wire.js' */
+/** @import {RoomSchedule, WeeklyTime} from '../../wire.js' */
 
 /** From Monday, which is day 1. */
 export const DAYS = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday', 'Sunday'];
@@ -39,4 +39,19 @@ export function whatOf({ action, list_title: title, shuffle, speakers, volume })
   const what = title ? `${shuffle ? 'Shuffle' : 'Play'} ${title}` : (ACTIONS[action] ?? action);
   const names = new Intl.ListFormat('en').format(speakers.map(({ name }) => speakerName(name)));
   return [what, names && `on ${names}`, volume !== null && `at ${volume}%`].filter(Boolean).join(' ');
+}
+
+/** An older node sends no warnings. @param {WeeklyTime} time @param {RoomSchedule} schedule */
+const ownWarnings = ({ id }, { warnings = [] }) => warnings.filter((warning) => warning.time === id);
+
+/** @param {WeeklyTime} time @param {RoomSchedule} schedule */
+export const willFire = (time, schedule) => time.next_unix > 0 && ownWarnings(time, schedule).every((it) => it.partly);
+
+/** Why a time would not go as planned. @param {WeeklyTime} time @param {RoomSchedule} schedule */
+export function warningsOf(time, schedule) {
+  if (schedule.without_music.includes(time.id)) return ['Its music is gone; choose other music'];
+
+  const warnings = ownWarnings(time, schedule).map(({ text }) => `It ${text}`);
+  const isOverdue = time.id === schedule.next_time && schedule.next_due_unix * 1000 < Date.now();
+  return isOverdue ? [...warnings, 'Due, but it has not fired yet'] : warnings;
 }

@@ -1,0 +1,28 @@
+// What the schedule's form proposes, and what its list warns of.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { proposedSpeakers } from '../../../client/web/views/schedule/proposal.js';
+import { warningsOf, willFire } from '../../../client/web/views/schedule/wording.js';
+
+const speaker = (id, more) => ({ id, room: '', is_running: true, is_own: false, ...more });
+const proposed = (...house) => proposedSpeakers(house, 'ROOM').map(({ id }) => id);
+
+test('a new time proposes the speakers of its room, or else one that is likely to play', () => {
+  const own = speaker('own', { is_own: true });
+  const off = speaker('off', { is_own: true, is_running: false });
+  assert.deepEqual(proposed(own, speaker('a', { room: 'ROOM' }), speaker('b', { room: 'ROOM' })), ['a', 'b']);
+  assert.deepEqual(proposed(off, speaker('shared'), own), ['own']);
+  assert.deepEqual(proposed(off, speaker('shared')), ['shared']);
+  assert.deepEqual(proposed(off), ['off']);
+  assert.deepEqual(proposed(), []);
+});
+
+test('a time that cannot fire promises no date, also if an older node sends no warnings', () => {
+  const time = { id: 2, next_unix: 1e10 };
+  const warned = (partly) => ({ without_music: [], warnings: [{ time: 2, partly, text: 'is in trouble' }] });
+  assert.deepEqual(warningsOf(time, warned(false)), ['It is in trouble']);
+  assert.equal(willFire(time, warned(false)), false);
+  assert.equal(willFire(time, warned(true)), true);
+  assert.deepEqual(warningsOf(time, { without_music: [] }), []);
+});
