@@ -98,7 +98,7 @@ stage_sim() {
     simulate 5..8
     "$bin/jam-chaos" sim --outages --seeds 1,3..9,1013
     "$bin/jam-chaos" sim --live --seeds 0..3
-    "$bin/jam-chaos" sim --schedules --seeds 0..11
+    "$bin/jam-chaos" sim --schedules --seeds 0..23
 }
 
 stage_seeds() {
@@ -106,7 +106,7 @@ stage_seeds() {
     simulate 5..108 --twice
     "$bin/jam-chaos" sim --outages --seeds 10..209
     "$bin/jam-chaos" sim --live --seeds 4..43
-    "$bin/jam-chaos" sim --schedules --seeds 12..131
+    "$bin/jam-chaos" sim --schedules --seeds 24..263
     "$bin/jam-chaos" sim --failovers --seeds 4..103
     simulate 1..20 --twice --edges 2
     simulate 21..40 --twice --edges 2 --store

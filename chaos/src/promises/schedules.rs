@@ -1,4 +1,5 @@
 //! A scheduled time fires once and never late, and is reported if it does not fire.
+//! A start is heard or reported, and loses no request.
 
 use std::ops::Range;
 
@@ -10,6 +11,9 @@ const LATE_SECS_MAX: f64 = 600.0;
 const TOLERANCE_SECS: f64 = 2.0;
 /// After this long, a cluster that is whole again has a leader whose rooms run.
 const RECOVERY_SECS: f64 = 30.0;
+
+/// A speaker that is running plays within this time, also if an election comes first.
+const JOIN_SECS: f64 = 15.0;
 
 /// What became of one occurrence. Instants are true seconds after it was due.
 #[derive(Clone, Debug)]
@@ -47,6 +51,38 @@ impl Occurrence {
     }
 }
 
+/// What became of one start on a speaker. Instants are true seconds after it was due.
+#[derive(Clone, Debug)]
+pub(crate) struct Start {
+    /// Nothing kept it from its speaker for good.
+    pub can_be_heard: bool,
+    /// From when on the speaker was running.
+    pub speaker_there: f64,
+    /// When the speaker began to play it.
+    pub heard: Option<f64>,
+    /// How often the owner is told, in the end, that it did not fire.
+    pub misses: usize,
+    /// The requests that waited before it, and were not in the queue afterwards.
+    pub lost_requests: usize,
+}
+
+impl Start {
+    pub fn check(&self) -> Result<()> {
+        ensure!(self.lost_requests == 0, "it lost requests: {self:?}");
+        let Some(heard) = self.heard else {
+            ensure!(!self.can_be_heard, "its speaker stayed silent: {self:?}");
+            ensure!(self.misses == 1, "nobody heard it, and it was not reported once: {self:?}");
+            return Ok(());
+        };
+
+        ensure!(heard >= -TOLERANCE_SECS, "it was heard early: {self:?}");
+        let is_prompt = heard <= self.speaker_there + JOIN_SECS;
+        ensure!(is_prompt || !self.can_be_heard, "its speaker joined late: {self:?}");
+        ensure!(self.misses == 0, "it was heard, and reported as missed: {self:?}");
+        Ok(())
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -54,6 +90,32 @@ mod tests {
     fn verdict(fault: Range<f64>, firings: &[f64], misses: usize) -> String {
         let occurrence = Occurrence { fault, firings: firings.to_vec(), misses };
         occurrence.check().err().map(|error| error.to_string()).unwrap_or_default()
+    }
+
+    #[test]
+    fn silent_late_and_misreported_starts_are_found() {
+        let verdict =
+            |start: Start| start.check().err().map(|it| it.to_string()).unwrap_or_default();
+        let good = Start {
+            can_be_heard: true,
+            speaker_there: 40.0,
+            heard: Some(42.0),
+            misses: 0,
+            lost_requests: 0,
+        };
+        let missed = Start { can_be_heard: false, heard: None, misses: 1, ..good.clone() };
+        assert_eq!(verdict(good.clone()), "");
+        assert_eq!(verdict(missed.clone()), "");
+
+        for (start, wanted) in [
+            (Start { lost_requests: 1, ..good.clone() }, "it lost requests"),
+            (Start { heard: Some(70.0), ..good.clone() }, "its speaker joined late"),
+            (Start { misses: 1, ..good.clone() }, "it was heard, and reported"),
+            (Start { can_be_heard: true, ..missed.clone() }, "its speaker stayed silent"),
+            (Start { misses: 0, ..missed }, "nobody heard it"),
+        ] {
+            assert!(verdict(start).starts_with(wanted), "{wanted}");
+        }
     }
 
     #[test]

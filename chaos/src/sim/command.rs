@@ -62,7 +62,7 @@ pub struct Sim {
     /// Instead, fail each node, a listener and the sender during live sound; 4 seeds cover all cases
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages"])]
     live: bool,
-    /// Instead, have a weekly time fall due around a failover or an outage; 12 seeds cover all causes
+    /// Instead, have a weekly time fall due around a failure, or with loans and absent speakers; 24 seeds cover all causes
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages", "live"])]
     schedules: bool,
     /// Instead, fail the leader just before a song ends, and check that two listeners hear no gap and stay together; 4 seeds cover all cases

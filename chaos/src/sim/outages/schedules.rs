@@ -1,6 +1,12 @@
 //! `jam-chaos sim --schedules`: a weekly time falls due around a failover or an outage, in a night in which the clocks change.
 //!
 //! The time is a start, which opens requests. Its owner calls the last song whenever they are open, so a second firing would show.
+//!
+//! Every other dozen of seeds simulates a [`household`] instead.
+
+mod household;
+mod people;
+mod speaker;
 
 use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
@@ -30,10 +36,15 @@ const LONG_SECS: [u64; 3] = [620, 3_590, 2 * 86_400];
 const FAULT_STEPPED: Duration = Duration::from_secs(5);
 const SETTLE: Duration = Duration::from_secs(20);
 const OWNER: &str = "host";
+const UNHEARD: &str = "no device played it";
 const OWNER_PAUSE: Duration = Duration::from_millis(300);
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) fn simulate(seed: u64) -> Result<String> {
+    if seed / 12 % 2 == 1 {
+        return household::simulate(seed);
+    }
+
     let mut draws = Stream::new(seed, "schedule");
     let outages = [Cause::Kill, Cause::PowerCut, Cause::Stop, Cause::Suspend, Cause::NoQuorum];
     // `None`: only the leader is killed.
@@ -63,6 +74,7 @@ pub(super) fn simulate(seed: u64) -> Result<String> {
     run.suffer(nodes, run.kill_leader(), Duration::ZERO)?;
     run.pass(SETTLE / 2)?;
 
+    ensure!(run.unheard == run.firings.len(), "nobody listens, but the owner was not told so");
     let occurrence = Occurrence { fault, firings: run.firings, misses: run.misses };
     let what = cause.map_or("Failover".to_owned(), |cause| format!("{cause:?}"));
     let what = format!("{what} of {nodes} nodes from {began:.1} to {:.0} s", occurrence.fault.end);
@@ -71,6 +83,16 @@ pub(super) fn simulate(seed: u64) -> Result<String> {
         Some(secs) => format!("held: {what}; it fired at {secs:.1} s"),
         None => format!("held: {what}; it was reported as missed"),
     })
+}
+
+/// Sets the nodes' wall clocks to so long before a time. Returns the true time at which that is due.
+fn set_date_before(scene: &Scene, due_unix: u64, before: Duration) -> Result<i64> {
+    let date = Duration::from_secs(due_unix) - before;
+    for machine in scene.nodes.iter().map(|node| node.machine()) {
+        let shown = machine.clocks().wall().duration_since(UNIX_EPOCH)?;
+        machine.jump_wall(date.as_nanos() as i64 - shown.as_nanos() as i64);
+    }
+    Ok(scene.time.now_ns() + before.as_nanos() as i64)
 }
 
 /// A scene, and what its most advanced node has applied.
@@ -82,17 +104,15 @@ struct Run {
     is_saved: bool,
     is_closed: bool,
     firings: Vec<f64>,
+    /// Reports that the start did not begin.
     misses: usize,
+    /// Reports that it began, but that no device played it.
+    unheard: usize,
 }
 
 impl Run {
     fn start(mut scene: Scene, due_unix: u64) -> Result<Self> {
-        let date = Duration::from_secs(due_unix) - DUE_AFTER;
-        for machine in scene.nodes.iter().map(|node| node.machine()) {
-            let shown = machine.clocks().wall().duration_since(UNIX_EPOCH)?;
-            machine.jump_wall(date.as_nanos() as i64 - shown.as_nanos() as i64);
-        }
-        let due_ns = scene.time.now_ns() + DUE_AFTER.as_nanos() as i64;
+        let due_ns = set_date_before(&scene, due_unix, DUE_AFTER)?;
         let world = scene.hosts.machine(OFFICE).world();
         scene.hosts.start(OFFICE, own_room(world, scene.context.clone()))?;
         Ok(Self {
@@ -104,6 +124,7 @@ impl Run {
             is_closed: false,
             firings: Vec::new(),
             misses: 0,
+            unheard: 0,
         })
     }
 
@@ -157,9 +178,9 @@ impl Run {
             self.is_closed = is_closed;
             self.leader = state.epoch().node;
             self.is_saved = state.schedule(room).is_some();
-            // A start that finds nothing to play has fired.
-            let misses = state.schedule(room).into_iter().flat_map(|schedule| &schedule.misses);
-            self.misses = misses.filter(|miss| !miss.partly).count();
+            let misses = state.schedule(room).map_or(&[][..], |schedule| &schedule.misses);
+            self.unheard = misses.iter().filter(|miss| miss.reason.starts_with(UNHEARD)).count();
+            self.misses = misses.iter().filter(|miss| !miss.partly).count() - self.unheard;
         }
         Ok(())
     }

@@ -1,0 +1,232 @@
+//! Ann and her housemate Bob set their household up, through the public API.
+
+use std::time::Duration;
+
+use futures_util::stream;
+use jam_link::{Address, Bearer, Options};
+use jam_proto::command::{Command, RoomCommand};
+use jam_proto::ids::{EntryId, RoomCode, SessionId, TrackId};
+use jam_proto::people::Purpose;
+use jam_proto::rules::{Access, MemberChange, Role, Setting};
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::accounts_client::AccountsClient;
+use jam_proto::wire::v1::auth_client::AuthClient;
+use jam_proto::wire::v1::library_client::LibraryClient;
+use jam_proto::wire::v1::party_client::PartyClient;
+use jam_proto::wire::v1::rooms_client::RoomsClient;
+use jam_proto::wire::v1::schedule_client::ScheduleClient;
+use jam_proto::wire::v1::songs_client::SongsClient;
+use jam_proto::wire::v1::speakers_client::SpeakersClient;
+use jam_world::World;
+use tokio::time::{sleep, timeout};
+use tonic::service::interceptor::InterceptedService;
+use tonic::transport::Channel;
+use tonic::{Response, Status};
+
+use super::household::{Case, DUE_UNIX, Home, Loan};
+use crate::coded_noise::{position_coded, wav};
+use crate::history::seed::Stream;
+use crate::workload::guest::invitation;
+use crate::workload::{Song, WorkloadContext};
+
+/// Longer than a watch of the speakers is held.
+const CALL_TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+/// Longer than the minute for which a room plays to nobody.
+const SONG_SECS: f64 = 150.0;
+const SONG_RATE: u32 = 8000;
+const REQUEST_SECS: f64 = 2.0;
+
+pub(super) type Node = InterceptedService<Channel, Bearer>;
+
+/// Somebody's connections to all nodes.
+pub(super) struct Person {
+    pub nodes: Vec<Node>,
+}
+
+pub(super) async fn set_up(world: World, context: WorkloadContext, case: Case, home: Home) {
+    let mut draws = Stream::new(context.seed, "people");
+    let token = register(&world, &context, "Ann", &mut draws).await;
+    let ann = Person::new(&world, &context, Some(&token));
+    home.facts().token = Some(token);
+    let token = register(&world, &context, "Bob", &mut draws).await;
+    let bob = Person::new(&world, &context, Some(&token));
+
+    let room = &home.room;
+    let open = Command::Configure(Setting::Access(Access::Listed));
+    ann.submit(room, vec![Command::Create { name: "Bar".into() }, open], &mut draws).await;
+    let music = ann.keep_song(&mut draws).await;
+    let mut requests = Vec::new();
+    for _ in 0..case.requests {
+        requests.push(ann.upload(REQUEST_SECS, &mut draws).await);
+    }
+    ann.submit(room, requests.iter().copied().map(enqueue).collect(), &mut draws).await;
+    home.facts().requests = requests;
+    if case.calls_last_song {
+        ann.call_last_song(room).await;
+    }
+
+    let speaker = ann.house_speaker().await;
+    ann.save_alarm(room, &music.id, case.names_speaker.then_some(&speaker)).await;
+    if case.loan != Loan::None {
+        ann.share(&speaker, "Bob").await;
+        bob.borrow(&speaker, case.loan, &mut draws).await;
+    }
+    if case.hands_over {
+        let change = MemberChange::Role(Role::Owner);
+        ann.submit(room, vec![Command::Member { person: "Bob".into(), change }], &mut draws).await;
+    }
+    home.facts().is_set_up = true;
+}
+
+/// Returns the access token.
+async fn register(
+    world: &World,
+    context: &WorkloadContext,
+    name: &str,
+    draws: &mut Stream,
+) -> String {
+    let anybody = Person::new(world, context, None);
+    let (invite, own) = invitation(name, &Purpose::Account, draws);
+    let own = wire::Credentials { password: "chaos password".into(), ..own };
+    anybody.insist(async |node| AccountsClient::new(node).invite(invite.clone()).await).await;
+    anybody
+        .insist(async |node| AuthClient::new(node).register(own.clone()).await)
+        .await
+        .access_token
+}
+
+fn enqueue(track: TrackId) -> Command {
+    Command::Enqueue { track, next: false, title: String::new() }
+}
+
+impl Person {
+    pub fn new(world: &World, context: &WorkloadContext, token: Option<&str>) -> Self {
+        let bearer = Bearer::new(token).expect("a token is ASCII");
+        let addresses = context.addresses.iter().filter_map(|address| Address::parse(address).ok());
+        let channels = addresses.map(|it| jam_link::channel(world, &it, Options::default()));
+        Self { nodes: channels.map(|it| InterceptedService::new(it, bearer.clone())).collect() }
+    }
+
+    /// Repeats a call at one node after the other, until it succeeds.
+    pub async fn insist<T>(&self, call: impl AsyncFn(Node) -> Result<Response<T>, Status>) -> T {
+        loop {
+            for node in &self.nodes {
+                match timeout(CALL_TIMEOUT, call(node.clone())).await {
+                    Ok(Ok(reply)) => return reply.into_inner(),
+                    Ok(Err(status)) => tracing::debug!(%status, "the next node is tried"),
+                    Err(_) => {}
+                }
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    async fn submit(&self, room: &RoomCode, commands: Vec<Command>, draws: &mut Stream) {
+        let session = SessionId(u128::from(draws.draw()).to_le_bytes());
+        let open = wire::OpenSessionRequest {
+            session: session.to_wire(),
+            user: "somebody".into(),
+            deadline_ms: 0,
+        };
+        self.insist(async |node| RoomsClient::new(node).open_session(open.clone()).await).await;
+
+        for (number, command) in (1..).zip(commands) {
+            let request =
+                RoomCommand { session, number, room: room.clone(), command }.to_request(0);
+            let sending =
+                self.insist(async |node| RoomsClient::new(node).submit(request.clone()).await);
+            let refusal = sending.await.rejection;
+            assert!(refusal.is_none(), "{request:?} was refused: {refusal:?}");
+        }
+    }
+
+    async fn upload(&self, secs: f64, draws: &mut Stream) -> TrackId {
+        let samples = position_coded(draws.draw(), SONG_RATE, secs);
+        let song = Song::new(wav(&samples, 1, SONG_RATE), secs);
+        let start = wire::UploadStart {
+            id: song.track.to_vec(),
+            bytes: song.bytes.len() as u64,
+            offset: 0,
+            file_name: "song.wav".into(),
+        };
+
+        let pieces = song.bytes.chunks(32 << 10);
+        let mut chunks: Vec<_> =
+            pieces.map(|it| wire::UploadChunk { start: None, data: it.to_vec().into() }).collect();
+        chunks[0].start = Some(start);
+        self.insist(async |node| SongsClient::new(node).upload(stream::iter(chunks.clone())).await)
+            .await;
+        TrackId(song.track)
+    }
+
+    async fn keep_song(&self, draws: &mut Stream) -> wire::Row {
+        let track = self.upload(SONG_SECS, draws).await.to_string();
+        let keep = wire::KeepRequest { track, ..Default::default() };
+        self.insist(async |node| LibraryClient::new(node).keep(keep.clone()).await).await
+    }
+
+    async fn call_last_song(&self, room: &RoomCode) {
+        let last = wire::LastSongRequest { room: room.to_string(), ..Default::default() };
+        self.insist(async |node| PartyClient::new(node).last_song(last.clone()).await).await;
+    }
+
+    /// Waits until the person has one.
+    async fn house_speaker(&self) -> wire::ScheduledSpeaker {
+        loop {
+            let asked = wire::ListSpeakersRequest {};
+            let mut list =
+                self.insist(async |node| SpeakersClient::new(node).list(asked).await).await;
+            if let Some(speaker) = list.house.pop() {
+                return wire::ScheduledSpeaker { id: speaker.id, name: speaker.name };
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    async fn save_alarm(&self, room: &RoomCode, list: &str, on: Option<&wire::ScheduledSpeaker>) {
+        let time = wire::WeeklyTime {
+            days: (1..=7).collect(),
+            minute: (DUE_UNIX / 60 % 1440) as u32,
+            zone: "UTC".into(),
+            action: "start".into(),
+            list: list.into(),
+            speakers: on.into_iter().cloned().collect(),
+            ..Default::default()
+        };
+        let asked = wire::SaveTimeRequest {
+            room: room.to_string(),
+            time: Some(time),
+            request: "the alarm".into(),
+            user: String::new(),
+        };
+        self.insist(async |node| ScheduleClient::new(node).save_time(asked.clone()).await).await;
+    }
+
+    async fn share(&self, speaker: &wire::ScheduledSpeaker, account: &str) {
+        let share = wire::ShareSpeakerRequest {
+            speaker: speaker.id.clone(),
+            account: account.into(),
+            ..Default::default()
+        };
+        self.insist(async |node| SpeakersClient::new(node).share(share.clone()).await).await;
+    }
+
+    async fn borrow(&self, speaker: &wire::ScheduledSpeaker, loan: Loan, draws: &mut Stream) {
+        let room = RoomCode::from_random(draws.draw());
+        let song = self.upload(SONG_SECS, draws).await;
+        let mut commands = vec![Command::Create { name: "Mine".into() }, enqueue(song)];
+        if loan == Loan::Playing {
+            commands.push(Command::Play { entry: Some(EntryId(1)) });
+        }
+        self.submit(&room, commands, draws).await;
+
+        let send = wire::SendSoundRequest {
+            speaker: speaker.id.clone(),
+            room: room.to_string(),
+            take_over: true,
+            ..Default::default()
+        };
+        self.insist(async |node| SpeakersClient::new(node).send(send.clone()).await).await;
+    }
+}
