@@ -73,6 +73,17 @@ pub(super) fn is_due(machines: &[Candidate]) -> bool {
     voters().count().is_multiple_of(2) || voters().any(|it| it.is_off_duty && !it.keeps_vote())
 }
 
+/// The Raft ids of the machines whose reports can affect [`choose`]. To wait for another one, such
+/// as one that is asleep, would waste the time in which the old voters still have a quorum.
+pub(super) fn relevant(machines: &[Candidate]) -> BTreeSet<u64> {
+    let at_best = choose_among(machines, |_| true).unwrap_or_default();
+    if let [alone] = at_best.as_slice() {
+        return BTreeSet::from([alone.raft_id]);
+    }
+    let eligible = machines.iter().filter(|it| it.keeps_vote() || !it.is_off_duty);
+    eligible.map(|it| it.raft_id).collect()
+}
+
 /// The next voters: an odd number, of which a majority and every new one is ready.
 pub(super) fn choose(machines: &[Candidate], applied_min: u64) -> Result<Vec<&Candidate>, Kept> {
     choose_among(machines, |it| it.is_ready(applied_min)).map_err(|because| {
@@ -157,6 +168,19 @@ pub(super) mod tests {
             assert_eq!(Vec::from_iter(chosen.iter().map(|it| it.node)), voters, "{words}");
         }
         assert!(!is_due(&machines("v v vd lq")), "a crash moves no vote");
+    }
+
+    #[test]
+    fn only_the_machines_that_may_vote_next_are_asked() {
+        for (words, asked) in [
+            ("v v vq", &[1][..]),
+            ("v vd vq lq", &[1]),
+            ("v v vq l", &[1, 2, 4]),
+            ("v vs vq", &[1, 2]),
+            ("- v v vq", &[2, 3]),
+        ] {
+            assert_eq!(Vec::from_iter(relevant(&machines(words))), asked, "{words}");
+        }
     }
 
     #[test]

@@ -84,8 +84,7 @@ impl Rebalancer {
     }
 
     fn is_due(&self) -> bool {
-        let machines: Vec<_> = self.members().iter().map(|it| self.candidate(it)).collect();
-        self.group.read(Shard::grows_by_tokens) && plan::is_due(&machines)
+        self.group.read(Shard::grows_by_tokens) && plan::is_due(&self.candidates())
     }
 
     async fn rebalance_here(&self) -> Result<RebalanceReply, ApiError> {
@@ -97,7 +96,8 @@ impl Rebalancer {
             return Ok(RebalanceReply { voters, ..Default::default() });
         }
         let applied = self.group.read_at(|index, _| index);
-        let survey = self.survey(applied).await;
+        let relevant = plan::relevant(&self.candidates());
+        let survey = self.survey(applied, |member| relevant.contains(&member.id)).await;
         let chosen = match plan::choose(&survey.machines, applied) {
             Ok(chosen) => chosen,
             Err(Kept { because, is_waiting }) => {
@@ -123,18 +123,23 @@ impl Rebalancer {
     }
 
     pub async fn survival(&self) -> ShowFailoverReply {
-        survival::describe(&self.survey(0).await)
+        survival::describe(&self.survey(0, |_| true).await)
     }
 
-    /// Asks every member but the edges. Each has a moment to apply the log up to `applied_min`.
-    async fn survey(&self, applied_min: u64) -> Survey {
-        let (members, voter_sets) = (self.members(), self.group.voter_sets());
-        let asking = members.iter().map(|member| async move {
-            Candidate {
-                report: self.report_of(member, applied_min).await,
-                ..self.candidate(member)
-            }
-        });
+    /// Lists every member but the edges. Each that is asked has a moment to apply the log up to
+    /// `applied_min`.
+    async fn survey(&self, applied_min: u64, asks: impl Fn(&Member) -> bool) -> Survey {
+        let members = self.members();
+        let voter_sets = self.group.voter_sets();
+        let mut asking = Vec::new();
+        for member in &members {
+            let is_asked = asks(member);
+            asking.push(async move {
+                let report =
+                    if is_asked { self.report_of(member, applied_min).await } else { None };
+                Candidate { report, ..self.candidate(member) }
+            });
+        }
         Survey { own: self.group.place(), machines: join_all(asking).await, voter_sets }
     }
 
@@ -143,6 +148,11 @@ impl Rebalancer {
         members.retain(|it| !it.is_edge());
         members.sort_by_key(|it| it.place);
         members
+    }
+
+    /// Without their reports.
+    fn candidates(&self) -> Vec<Candidate> {
+        self.members().iter().map(|it| self.candidate(it)).collect()
     }
 
     fn candidate(&self, member: &Member) -> Candidate {
