@@ -1,12 +1,16 @@
 //! Machines that join by tokens, and then quit, crash, move and return.
 
+use std::time::Duration;
+
 use jam_proto::wire::v1::failover_client::FailoverClient;
-use jam_proto::wire::v1::{LeaveClusterReply, LeaveClusterRequest};
+use jam_proto::wire::v1::{LeaveClusterReply, LeaveClusterRequest, ShowFailoverRequest};
 use serde_json::json;
+use tokio::time::sleep;
 use tonic::Request;
 
 use crate::calls::{json_of, status, wait};
 use crate::managed::{Machine, bearer};
+use crate::network::Fault;
 
 const ANN: &[&str] = &["--personal", "--machine-name=ann"];
 const BOB: &[&str] = &["--personal", "--machine-name=bob"];
@@ -37,11 +41,89 @@ async fn expect_commit(machine: &Machine) {
     machine.admin("cluster settings guests 500").await;
 }
 
-async fn leave(machine: &Machine, ends_party: bool) -> LeaveClusterReply {
-    let mut request = Request::new(LeaveClusterRequest { ends_party });
+fn as_admin<T>(machine: &Machine, message: T) -> Request<T> {
+    let mut request = Request::new(message);
     let token = format!("Bearer {}", machine.read("data/admin-token").trim());
     request.metadata_mut().insert("authorization", token.parse().expect("a header"));
+    request
+}
+
+async fn leave(machine: &Machine, ends_party: bool) -> LeaveClusterReply {
+    let request = as_admin(machine, LeaveClusterRequest { ends_party });
     FailoverClient::new(machine.channel()).leave(request).await.expect("a reply").into_inner()
+}
+
+/// Announces sleep over an open connection, as `jam host` does. The machine is on Wi-Fi, which
+/// goes down `cut_ms` later.
+async fn close_lid(machine: &Machine, cut_ms: u64) -> LeaveClusterReply {
+    let mut client = FailoverClient::new(machine.channel());
+    client.show(as_admin(machine, ShowFailoverRequest {})).await.expect("a connection");
+    machine.set_fault(Some(Fault::Slow));
+
+    let cut = async {
+        sleep(Duration::from_millis(cut_ms)).await;
+        machine.set_fault(Some(Fault::Isolated));
+    };
+    let request = as_admin(machine, LeaveClusterRequest { ends_party: false });
+    let ((), reply) = tokio::join!(cut, client.leave(request));
+    reply.expect("a reply").into_inner()
+}
+
+/// A party whose node `leader` has led for a while.
+async fn party_led_by(leader: usize) -> [Machine; 3] {
+    let machines = party(BOB).await;
+    if leader != 1 {
+        machines[0].claim().await;
+        machines[0].admin(&format!("cluster transfer {leader}")).await;
+    }
+    sleep(Duration::from_secs(5)).await;
+    machines
+}
+
+async fn expect_one_voter(founder: &Machine) {
+    wait("one voter", async || (founder.voters().await == 1).then_some(())).await;
+}
+
+/// Cat's lid closes while the node `leader` leads. Afterwards the party needs neither friend.
+async fn expect_vote_to_move(leader: usize, cut_ms: u64) {
+    let [ann, mut bob, cat] = party_led_by(leader).await;
+    close_lid(&cat, cut_ms).await;
+    expect_one_voter(&ann).await;
+
+    bob.kill();
+    expect_commit(&ann).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_closing_lid_hands_back_the_vote_although_the_link_is_cut_after_20_ms() {
+    for leader in 1..=3 {
+        expect_vote_to_move(leader, 20).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_closing_lid_hands_back_the_vote_although_the_link_is_cut_after_50_ms() {
+    for leader in 1..=3 {
+        expect_vote_to_move(leader, 50).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_whose_link_is_cut_at_once_keeps_its_vote_and_says_so() {
+    let [ann, _bob, cat] = party_led_by(1).await;
+    let reply = close_lid(&cat, 0).await;
+    assert!(!reply.is_done && reply.summary.contains("may still have its vote"), "{reply:?}");
+    assert_eq!(ann.voters().await, 3);
+    expect_commit(&ann).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_closing_lid_whose_vote_is_needed_does_not_wait_for_a_silent_friend() {
+    let [ann, bob, cat] = party_led_by(1).await;
+    bob.set_fault(Some(Fault::Isolated));
+    close_lid(&cat, 500).await;
+    expect_one_voter(&ann).await;
+    expect_commit(&ann).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -86,7 +168,7 @@ async fn a_vote_stays_while_the_founder_is_dead_and_moves_when_it_returns() {
     assert!(missing.eq(["ann", "cat"]), "names need no quorum: {nodes:?}");
 
     ann.start(ANN).await;
-    wait("one voter", async || (ann.voters().await == 1).then_some(())).await;
+    expect_one_voter(&ann).await;
     bob.kill();
     expect_commit(&ann).await;
 }

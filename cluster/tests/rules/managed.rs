@@ -10,6 +10,7 @@ use tonic::transport::Channel;
 use crate::calls::{json_of, status, wait};
 use crate::jam::{Jam, PASSWORD, text};
 use crate::jamd::Jamd;
+use crate::network::Fault;
 use crate::testbed::{Host, Testbed};
 
 /// From a machine's port for clients to that for nodes.
@@ -95,6 +96,11 @@ impl Machine {
     /// Ends the node as SIGTERM does, and waits for the exit.
     pub async fn terminate(&mut self) {
         self.node.take().expect("a running node").stop().await.ok();
+    }
+
+    /// Disturbs the machine's network. `None` restores it.
+    pub fn set_fault(&self, fault: Option<Fault>) {
+        self.testbed.network.set_fault(self.host.number, fault);
     }
 
     /// Gives the node other ports, from its next start on.

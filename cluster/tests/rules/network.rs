@@ -18,6 +18,8 @@ pub const CLIENT: usize = 0;
 const BASE_PORT: u16 = 7700;
 /// One way. Without a delay, nodes that answer each other at once could keep time from passing.
 pub const DELAY: Duration = Duration::from_millis(1);
+/// What [`Fault::Slow`] adds to that.
+const SLOW_DELAY: Duration = Duration::from_millis(5);
 const BUFFER_BYTES: usize = 64 << 10;
 
 pub fn address(node: usize) -> SocketAddr {
@@ -30,6 +32,8 @@ pub enum Fault {
     Isolated,
     /// All its traffic waits.
     Stalled,
+    /// Traffic with other nodes takes as long as on Wi-Fi.
+    Slow,
 }
 
 type Faults = BTreeMap<usize, Fault>;
@@ -125,12 +129,21 @@ struct Link {
 
 impl Link {
     fn is_passable(&self, faults: &Faults) -> bool {
-        let has_client = self.ends.iter().any(|end| end.machine == CLIENT);
         self.ends.iter().all(|end| match faults.get(&end.machine) {
-            Some(Fault::Isolated) => has_client,
+            Some(Fault::Isolated) => self.has_client(),
             Some(Fault::Stalled) => false,
-            None => true,
+            Some(Fault::Slow) | None => true,
         })
+    }
+
+    fn has_client(&self) -> bool {
+        self.ends.iter().any(|end| end.machine == CLIENT)
+    }
+
+    fn delay(&self) -> Duration {
+        let faults = self.faults.borrow();
+        let is_slow = self.ends.iter().any(|end| faults.get(&end.machine) == Some(&Fault::Slow));
+        if is_slow && !self.has_client() { DELAY + SLOW_DELAY } else { DELAY }
     }
 
     async fn run(self: Arc<Self>, near: DuplexStream, far: DuplexStream) {
@@ -156,7 +169,7 @@ impl Link {
         let mut buffer = vec![0; BUFFER_BYTES];
         loop {
             let count = from.read(&mut buffer).await?;
-            sleep(DELAY).await;
+            sleep(self.delay()).await;
             faults.wait_for(is_passable).await.map(drop).map_err(io::Error::other)?;
             if count == 0 {
                 return to.shutdown().await;

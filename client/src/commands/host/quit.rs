@@ -14,6 +14,7 @@ use crate::cli::{HostArgs, OnQuit, Options};
 use crate::commands::View;
 use crate::commands::edit::Editor;
 use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
 use crate::print::output::Output;
 use crate::print::text;
 
@@ -96,22 +97,43 @@ async fn pause(local: &Options, folder: &Folder) -> Result<(), Failure> {
 }
 
 /// Somebody at a terminal waits for songs that are still being copied, since they can interrupt that.
-pub(super) async fn leave(admin: &Options, ends_party: bool, is_by_hand: bool) {
+async fn leave(admin: &Options, ends_party: bool, is_by_hand: bool) {
     loop {
-        let reply = request_leave(admin, ends_party).await.unwrap_or_else(|failure| {
-            let summary = format!("The votes may not have moved: {failure}");
-            LeaveClusterReply { summary, ..Default::default() }
-        });
-        let text = text::clean(&reply.summary);
+        let reply = request_leave(admin, None, ends_party).await;
         if !(reply.is_waiting && is_by_hand && prompt::is_attended(admin)) {
-            return banner::event(admin, "votes", &text, json!({"done": reply.is_done})).await;
+            return report_votes(admin, &reply).await;
         }
+        let text = text::clean(&reply.summary);
         banner::notice(admin, "waiting", &format!("{text} Trying again; Ctrl-C quits now.")).await;
     }
 }
 
-async fn request_leave(admin: &Options, ends_party: bool) -> Result<LeaveClusterReply, Failure> {
-    let mut cluster = admin.find_for_operator().await?;
+pub(super) async fn report_votes(admin: &Options, reply: &LeaveClusterReply) {
+    let text = text::clean(&reply.summary);
+    banner::event(admin, "votes", &text, json!({"done": reply.is_done})).await;
+}
+
+/// Asks over the connection `open`, or else over a new one.
+pub(super) async fn request_leave(
+    admin: &Options,
+    open: Option<ClusterConnection>,
+    ends_party: bool,
+) -> LeaveClusterReply {
+    call_leave(admin, open, ends_party).await.unwrap_or_else(|failure| {
+        let summary = format!("The votes may not have moved: {failure}");
+        LeaveClusterReply { summary, ..Default::default() }
+    })
+}
+
+async fn call_leave(
+    admin: &Options,
+    open: Option<ClusterConnection>,
+    ends_party: bool,
+) -> Result<LeaveClusterReply, Failure> {
+    let mut cluster = match open {
+        Some(cluster) => cluster,
+        None => admin.find_for_operator().await?,
+    };
     cluster.allow_slow_answers();
     cluster.extend(LEAVE_TIMEOUT);
     let request = LeaveClusterRequest { ends_party };

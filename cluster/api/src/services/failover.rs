@@ -6,6 +6,7 @@ mod survival;
 
 use std::time::Duration;
 
+use futures_util::future::join;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::shard::IdleBackoff;
 use jam_proto::level::FeatureLevel;
@@ -27,6 +28,8 @@ use crate::config::node_file::FOUNDER;
 
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 const RETRY_EVERY: Duration = Duration::from_millis(100);
+/// A new leader, or a broken connection, leaves a friend's machine unconnected for this long.
+const CONNECT_EVERY: Duration = Duration::from_secs(2);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Somebody waits to close the lid.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -83,6 +86,10 @@ impl Failover for FailoverService {
 impl FailoverService {
     /// Keeps this machine's record current, and finishes what a crash interrupted. Runs for as long as the node does.
     pub async fn run(self) {
+        join(self.keep_settling(), self.stay_connected()).await;
+    }
+
+    async fn keep_settling(&self) {
         let mut idle_backoff = IdleBackoff::default();
         loop {
             for result in [self.record().await, self.votes.rebalance_if_due().await] {
@@ -92,10 +99,21 @@ impl FailoverService {
         }
     }
 
+    /// Keeps a friend's connection to the leader open. A closing lid leaves no time for handshakes.
+    async fn stay_connected(&self) {
+        while self.is_visitor() {
+            sleep(CONNECT_EVERY).await;
+            if !self.is_away()
+                && let Err(error) = self.votes.forwarder.catch_up(COMMIT_TIMEOUT).await
+            {
+                tracing::debug!(%error, "there is no connection to the leader");
+            }
+        }
+    }
+
     /// Hands back the vote of a personal machine, unless that was tried already.
     pub async fn before_exit(&self) {
-        let has_tried = self.own.borrow().as_ref().is_some_and(|own| own.is_away);
-        if self.is_visitor() && !has_tried {
+        if self.is_visitor() && !self.is_away() {
             let reply = self.hand_back().await;
             tracing::info!(keeps_vote = !reply.is_done, "this machine is leaving");
         }
@@ -104,6 +122,10 @@ impl FailoverService {
     fn is_visitor(&self) -> bool {
         self.votes.group.place() != FOUNDER
             && self.own.borrow().as_ref().is_some_and(|own| own.is_personal)
+    }
+
+    fn is_away(&self) -> bool {
+        self.own.borrow().as_ref().is_some_and(|own| own.is_away)
     }
 
     fn change_own(&self, change: impl FnMut(&mut Machine)) {
@@ -186,6 +208,11 @@ impl FailoverService {
     }
 
     async fn settle_once(&self) -> Result<RebalanceReply, ApiError> {
+        // The network may be going down. Once the record is out, any leader can do the rest alone.
+        if let Some(machine) = self.unrecorded() {
+            self.votes.forwarder.propose(Op::SetMachine(machine), COMMIT_TIMEOUT).await?;
+        }
+
         self.votes.forwarder.catch_up(COMMIT_TIMEOUT).await?;
         while self.unrecorded().is_some() {
             self.record().await?;
@@ -224,7 +251,7 @@ fn kept(what: &str, reply: &RebalanceReply) -> LeaveClusterReply {
 
 fn failed(what: &str, error: &ApiError) -> LeaveClusterReply {
     let summary = match error {
-        ApiError::NoQuorum => format!("{what}, because too few voters are running."),
+        ApiError::NoQuorum => format!("{what}, because too few voters can be reached."),
         error => format!("{what}: {error}."),
     };
     LeaveClusterReply { is_done: false, summary, is_waiting: false }

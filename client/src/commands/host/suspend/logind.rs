@@ -21,6 +21,8 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Runs until the bus goes away.
 pub(super) async fn follow(admin: &Options) -> zbus::Result<()> {
     let bus = Connection::system().await?;
+    // NetworkManager takes the network down at the same signal, which leaves no time to connect.
+    let open = admin.find_for_operator().await.ok();
     let logind = Proxy::new(&bus, SERVICE, PATH, INTERFACE).await?;
     let mut signals = logind.receive_signal("PrepareForSleep").await?;
     let mut lock = inhibit(&logind).await;
@@ -41,7 +43,8 @@ pub(super) async fn follow(admin: &Options) -> zbus::Result<()> {
         if is_asleep {
             has_left = true;
             // logind waits only a few seconds. The call is awaited even so, or it could reach the node after the one that undoes it.
-            quit::leave(admin, false, false).await;
+            let reply = quit::request_leave(admin, open.clone(), false).await;
+            quit::report_votes(admin, &reply).await;
             drop(lock.take());
         } else if lock.is_none() {
             lock = inhibit(&logind).await;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::Request;
 use axum::response::Response;
+use futures_util::future::join;
 use http::{HeaderValue, Version, header};
 use jam_engine::error::api_error::ApiError;
 use jam_people::tokens::{self, LastToken};
@@ -31,6 +32,9 @@ const BORROWED_CALLS: [&str; 6] = [
     "/jam.v1.Segments/Segment",
     "/jam.v1.Time/Sync",
 ];
+
+/// A machine that is about to sleep may lose its network sooner than its disk syncs the audit log.
+const LEAVE_CALL: &str = "/jam.v1.Failover/Leave";
 
 /// What a request comes in by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -165,9 +169,15 @@ async fn operate<F: Future<Output = Response>>(
         people.allows(&principal, Need::Operate)?;
     }
     let record = people.record(who.actor(), call.name());
-    people.audit.write(&record, "asked").await;
+    let asked = people.audit.write(&record, "asked");
     request.extensions_mut().insert(who);
-    let response = next(request).await;
+    let response = if principal == Principal::Admin && call.name() == LEAVE_CALL {
+        let ((), response) = join(asked, next(request)).await;
+        response
+    } else {
+        asked.await;
+        next(request).await
+    };
     let headers = response.headers();
     let error = headers.get(METADATA_KEY).or(headers.get("grpc-status"));
     let outcome = error.and_then(|code| code.to_str().ok()).unwrap_or("ok").to_owned();
