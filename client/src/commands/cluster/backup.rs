@@ -4,6 +4,8 @@ pub(in crate::commands) mod attachments;
 pub(in crate::commands) mod choice;
 mod encrypted_file;
 pub(in crate::commands) mod encryption;
+pub(in crate::commands) mod listing;
+pub(in crate::commands) mod unfinished;
 
 use std::path::Path;
 

@@ -4,7 +4,6 @@
 //! their dates can order clusters, so the user is told of the runner-up.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -13,7 +12,9 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::BackupHead;
 
 use super::attachments::SHARED_SONGS;
-use super::encryption::{SecretKeys, is_encrypted};
+use super::encryption::{SecretKeys, is_encrypted, needs_key};
+use super::listing::{backups_in, folders_in, modified};
+use super::unfinished;
 use crate::cli::BackupPlace;
 use crate::error::Failure;
 use crate::print::{dates, text};
@@ -30,7 +31,14 @@ struct Candidate {
     head: BackupHead,
 }
 
-/// A folder of backup files stands for the newest one. Anything else stands for itself. Fails if `keys` do not open it.
+/// A backup that the given keys do not open.
+struct Locked {
+    file: PathBuf,
+    error: BackupError,
+}
+
+/// A folder of backup files stands for the newest one that `keys` open. Anything else stands for
+/// itself, and fails if they do not open it.
 pub(in crate::commands) fn choose(
     given: &BackupPlace,
     keys: &SecretKeys,
@@ -43,7 +51,7 @@ pub(in crate::commands) fn choose(
             if is_encrypted(file) {
                 keys.open(file)?;
             }
-            Vec::from_iter(warn_if_older(file, keys))
+            warn_if_older(file, keys).unwrap_or_default()
         }
         _ => Vec::new(),
     };
@@ -52,10 +60,12 @@ pub(in crate::commands) fn choose(
 
 fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
     let mut candidates = Vec::new();
+    let mut locked = Vec::new();
     let mut warnings = Vec::new();
     for file in backups_in(folder) {
         match Candidate::read(&file, keys) {
             Ok(candidate) => candidates.push(candidate),
+            Err(error) if needs_key(&error) => locked.push(Locked { file, error }),
             Err(error) if is_damage(&error) => {
                 warnings.push(format!("Skipped {}.", text::clean(&error.to_string())));
             }
@@ -63,14 +73,11 @@ fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
             Err(error) => return Err(error.into()),
         }
     }
+    let last_locked = locked.into_iter().max_by_key(|it| modified(&it.file));
+
     let mut clusters = newest_per_cluster(candidates);
     let Some(newest) = clusters.pop() else {
-        let why = format!(
-            "{} holds no backup that can be restored; name a backup file, or the folder that holds it. {}",
-            text::path(folder),
-            warnings.join(" ")
-        );
-        return Err(Failure::refused(ErrorCode::Local, why.trim_end_matches([' ', '.'])));
+        return Err(no_backup_in(folder, last_locked, warnings));
     };
     if let Some(other) = clusters.pop() {
         warnings.push(format!(
@@ -79,17 +86,59 @@ fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
             other.describe()
         ));
     }
+    if let Some(locked) = last_locked {
+        warnings.push(pass_over(&locked, &newest)?);
+    }
+    warnings.extend(newest.warn_of_unfinished_in(folder));
     Ok(Choice { place: BackupPlace::Path(newest.file), warnings })
 }
 
+fn no_backup_in(folder: &Path, locked: Option<Locked>, mut warnings: Vec<String>) -> Failure {
+    for subfolder in folders_in(folder) {
+        if unfinished::trace_in(&subfolder).is_some() {
+            warnings.push(format!("A copy to {} was cut short.", text::path(&subfolder)));
+        }
+    }
+    let problem = match locked {
+        Some(locked) => locked.error.to_string(),
+        None => format!(
+            "{} holds no backup that can be restored; name a backup file, or the folder that \
+             holds it",
+            text::path(folder)
+        ),
+    };
+    let why = format!("{problem}. {}", warnings.join(" "));
+    Failure::refused(ErrorCode::Local, why.trim_end_matches([' ', '.']))
+}
+
+/// The warning for restoring `chosen` although `locked` can't be read.
+fn pass_over(locked: &Locked, chosen: &Candidate) -> Result<String, Failure> {
+    let file = text::path(&locked.file);
+    if modified(&locked.file) < modified(&chosen.file) {
+        return Ok(format!("Skipped older files that need another key, such as {file}."));
+    }
+    // A key that is forgotten or wrong must not bring back the time before encryption.
+    if !is_encrypted(&chosen.file) {
+        let why = format!("{}, or name the unencrypted {}", locked.error, chosen.describe());
+        return Err(Failure::refused(ErrorCode::Local, why));
+    }
+    Ok(format!(
+        "The newest backup that this key opens is {}. A newer file, {file}, needs another key; \
+         to restore it, give --identity the file with that key.",
+        chosen.describe()
+    ))
+}
+
 /// Whatever is wrong with `file` itself shows when it is restored.
-fn warn_if_older(file: &Path, keys: &SecretKeys) -> Option<String> {
+fn warn_if_older(file: &Path, keys: &SecretKeys) -> Option<Vec<String>> {
     let absolute = std::path::absolute(file).ok()?;
     let mut folder = absolute.parent()?;
     if folder.join(SHARED_SONGS).is_dir() {
         folder = folder.parent()?;
     }
-    warn_of_newer_in(folder, file, keys)
+    let mut warnings = Vec::from_iter(warn_of_newer_in(folder, file, keys));
+    warnings.extend(Candidate::read(&absolute, keys).ok()?.warn_of_unfinished_in(folder));
+    Some(warnings)
 }
 
 /// A warning if `folder` has a backup that is newer than `file`.
@@ -126,29 +175,6 @@ fn newest_per_cluster(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
     newest
 }
 
-/// The backup files in a folder, and in those of its subfolders that `jam host` writes to.
-fn backups_in(folder: &Path) -> Vec<PathBuf> {
-    let list = |path: &Path| -> Vec<PathBuf> {
-        fs::read_dir(path).into_iter().flatten().flatten().map(|it| it.path()).collect()
-    };
-    let mut files = Vec::new();
-    for entry in list(folder) {
-        if entry.ends_with("backups") || entry.join(SHARED_SONGS).is_dir() {
-            files.extend(list(&entry));
-        } else {
-            files.push(entry);
-        }
-    }
-    files.retain(|file| {
-        let name = file.file_name().unwrap_or_default().to_string_lossy();
-        let is_backup = name.ends_with(".jam") || name.ends_with(".jam.age");
-        // macOS leaves a `._NAME` beside each file on a foreign disk.
-        is_backup && !name.starts_with('.') && file.is_file()
-    });
-    files.sort();
-    files
-}
-
 fn is_damage(error: &BackupError) -> bool {
     let BackupError::File { flaw, .. } = error else { return false };
     match flaw {
@@ -163,6 +189,11 @@ impl Candidate {
         Ok(Self { file: file.to_owned(), head })
     }
 
+    fn warn_of_unfinished_in(&self, folder: &Path) -> Vec<String> {
+        let folders = folders_in(folder).into_iter();
+        folders.filter_map(|it| unfinished::warning(&it, &self.file, &self.head)).collect()
+    }
+
     fn describe(&self) -> String {
         format!("{} ({})", text::path(&self.file), dates::minute(self.head.taken_unix))
     }
@@ -170,22 +201,53 @@ impl Candidate {
 
 #[cfg(test)]
 mod tests {
+    use std::fs::{self, File};
+    use std::io::Write;
+    use std::time::{Duration, UNIX_EPOCH};
+
     use jam_backup::{State, Writer};
     use jam_proto::shard::Shard;
 
+    use super::super::encryption::PublicKey;
+    use super::super::encryption::test_keys::{
+        OTHER_PUBLIC, OTHER_SECRET, PUBLIC, SECRET, identity,
+    };
     use super::*;
+
+    fn head(cluster: u8, index: u64, taken_unix: i64) -> BackupHead {
+        BackupHead { cluster_id: vec![cluster; 16], index, taken_unix, ..BackupHead::default() }
+    }
 
     fn write(file: &Path, cluster: u8, index: u64, taken_unix: i64) {
         fs::create_dir_all(file.parent().expect("a folder")).expect("a folder");
-        let cluster_id = vec![cluster; 16];
-        let head = BackupHead { cluster_id, index, taken_unix, ..BackupHead::default() };
+        let head = head(cluster, index, taken_unix);
         let writer = Writer::open(file).expect("a writer");
         writer.finish(State::of(head, Shard::default())).expect("a backup");
     }
 
+    /// A subfolder of a second folder, with one backup that was taken and copied at `unix`.
+    fn copy_to(folder: &Path, key: Option<&str>, unix: u32) -> PathBuf {
+        fs::create_dir_all(folder.join(SHARED_SONGS)).expect("a folder");
+        let mut file = folder.join("latest.jam");
+        write(&file, 1, unix.into(), unix.into());
+        if let Some(key) = PublicKey::parse(key).expect("a key") {
+            let mut cipher = key.encrypt(Vec::new()).expect("a writer");
+            cipher.write_all(&fs::read(&file).expect("a backup")).expect("written");
+            fs::remove_file(&file).expect("removed");
+            file = folder.join("latest.jam.age");
+            fs::write(&file, cipher.finish().expect("finished")).expect("a file");
+        }
+        let opened = File::options().write(true).open(&file).expect("a file");
+        opened.set_modified(UNIX_EPOCH + Duration::from_secs(unix.into())).expect("a time");
+        file
+    }
+
     fn chosen(given: &Path) -> (PathBuf, String) {
-        let choice =
-            choose(&BackupPlace::Path(given.to_owned()), &SecretKeys::default()).expect("a backup");
+        chosen_with(given, &SecretKeys::default())
+    }
+
+    fn chosen_with(given: &Path, keys: &SecretKeys) -> (PathBuf, String) {
+        let choice = choose(&BackupPlace::Path(given.to_owned()), keys).expect("a backup");
         let BackupPlace::Path(file) = choice.place else { panic!("it is a store") };
         (file, choice.warnings.join("\n"))
     }
@@ -209,6 +271,52 @@ mod tests {
         let (file, warning) = chosen(&path("latest-old.jam"));
         assert_eq!(file, path("latest-old.jam"));
         assert!(warning.contains("000002-new.jam"), "{warning}");
+    }
+
+    #[test]
+    fn after_a_change_of_key_each_key_restores_its_newest_backup() {
+        let home = tempfile::tempdir().expect("a folder");
+        copy_to(&home.path().join("plain"), None, 1000);
+        let old = copy_to(&home.path().join("old"), Some(OTHER_PUBLIC), 2000);
+        let new = copy_to(&home.path().join("new"), Some(PUBLIC), 3000);
+
+        let (file, warnings) = chosen_with(home.path(), &identity(&[SECRET]));
+        assert_eq!(file, new);
+        assert!(warnings.contains("Skipped older files"), "{warnings}");
+
+        let (file, warnings) = chosen_with(home.path(), &identity(&[OTHER_SECRET]));
+        assert_eq!(file, old);
+        assert!(warnings.contains("A newer file"), "{warnings}");
+
+        let keyless = choose(&BackupPlace::Path(home.path().to_owned()), &SecretKeys::default());
+        assert!(keyless.is_err_and(|it| it.to_string().contains("it is encrypted; give")));
+        let plain = copy_to(&home.path().join("plain"), None, 4000);
+        assert_eq!(chosen(home.path()).0, plain);
+    }
+
+    #[test]
+    fn a_restore_warns_only_of_a_newer_copy_that_was_cut_short() {
+        let home = tempfile::tempdir().expect("a folder");
+        let own = home.path().join("own");
+        let file = copy_to(&own, None, 1000);
+        let warns = |given: &Path| chosen(given).1.contains("cut short");
+        assert!(!warns(home.path()));
+
+        unfinished::mark(&own, &head(1, 1000, 1000)).expect("marked");
+        assert!(!warns(home.path()), "the newest backup did arrive");
+        unfinished::mark(&own, &head(1, 1001, 900)).expect("marked");
+        assert!(warns(home.path()) && warns(&own) && warns(&file));
+        unfinished::unmark(&own).expect("unmarked");
+
+        let other = home.path().join("other");
+        fs::create_dir_all(other.join(SHARED_SONGS)).expect("a folder");
+        for (taken_unix, is_newer) in [(2000, true), (500, false)] {
+            unfinished::mark(&other, &head(2, 1, taken_unix)).expect("marked");
+            assert_eq!(warns(home.path()), is_newer, "{taken_unix}");
+        }
+
+        fs::write(own.join(unfinished::PART), "").expect("a file");
+        assert!(warns(home.path()), "an earlier release leaves no marker");
     }
 
     #[test]

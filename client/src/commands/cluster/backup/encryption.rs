@@ -7,7 +7,7 @@ use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use age::stream::{StreamReader, StreamWriter};
-use age::{DecryptError, Decryptor, Encryptor, Identity, IdentityFile, Recipient};
+use age::{DecryptError, Decryptor, Encryptor, Identity, IdentityFile, NoCallbacks, Recipient};
 use jam_backup::{BackupError, Flaw};
 
 use crate::error::Failure;
@@ -23,7 +23,13 @@ pub(in crate::commands) struct PublicKey(Box<dyn Recipient>);
 
 /// The keys of `--identity`; none without that flag.
 #[derive(Default)]
-pub(in crate::commands) struct SecretKeys(Vec<Box<dyn Identity + Send + Sync>>);
+pub(in crate::commands) struct SecretKeys(Vec<KeyPair>);
+
+struct KeyPair {
+    secret: Box<dyn Identity + Send + Sync>,
+    /// As `--encrypt-to` takes it.
+    public: String,
+}
 
 /// The plain bytes of a file.
 pub(in crate::commands) enum Plaintext {
@@ -66,13 +72,25 @@ impl SecretKeys {
             Failure::local(format!("can't read the key file {}", text::path(file)), error)
         })?;
         let parsed = IdentityFile::from_buffer(BufReader::new(opened)).ok();
-        let keys = parsed.and_then(|it| it.into_identities().ok()).filter(|it| !it.is_empty());
-        keys.map(Self).ok_or_else(|| {
+        parsed.and_then(key_pairs).map(Self).ok_or_else(|| {
             Failure::Usage(format!(
                 "{} is not a file of secret keys; give --identity the file that `age-keygen` wrote",
                 text::path(file)
             ))
         })
+    }
+
+    /// The public key that a file is encrypted to. `None`: it is plain, or no key opens it.
+    pub fn public_key_of(&self, path: &Path) -> Option<&str> {
+        if !is_encrypted(path) {
+            return None;
+        }
+        let opens = |key: &KeyPair| {
+            let Ok(file) = File::open(path) else { return false };
+            let secret = std::iter::once(&*key.secret as &dyn Identity);
+            Decryptor::new_buffered(BufReader::new(file)).and_then(|it| it.decrypt(secret)).is_ok()
+        };
+        self.0.iter().find(|key| opens(key)).map(|key| key.public.as_str())
     }
 
     /// Opens a backup file, whether it is encrypted or not.
@@ -87,7 +105,7 @@ impl SecretKeys {
     /// Damage is an error of the kind [`ErrorKind::InvalidData`], here and while reading.
     pub fn decrypt(&self, path: &Path) -> io::Result<Plaintext> {
         let file = BufReader::new(File::open(path)?);
-        let keys = self.0.iter().map(|key| &**key as &dyn Identity);
+        let keys = self.0.iter().map(|key| &*key.secret as &dyn Identity);
         let why = match Decryptor::new_buffered(file).and_then(|it| it.decrypt(keys)) {
             Ok(reader) => return Ok(Plaintext::Decrypted(Box::new(reader))),
             Err(DecryptError::NoMatchingKeys) if self.0.is_empty() => {
@@ -101,6 +119,16 @@ impl SecretKeys {
         };
         Err(io::Error::new(ErrorKind::PermissionDenied, why))
     }
+}
+
+/// `None`: the file has no key.
+fn key_pairs(file: IdentityFile<NoCallbacks>) -> Option<Vec<KeyPair>> {
+    let mut public_keys = Vec::new();
+    file.write_recipients_file(&mut public_keys).ok()?;
+    let public_keys = String::from_utf8(public_keys).ok()?;
+
+    let pairs = file.into_identities().ok()?.into_iter().zip(public_keys.lines());
+    Some(pairs.map(|(secret, public)| KeyPair { secret, public: public.to_owned() }).collect())
 }
 
 impl Read for Plaintext {
@@ -138,6 +166,12 @@ pub(super) fn is_encrypted(path: &Path) -> bool {
         && start == *MAGIC
 }
 
+/// Whether a file could not be opened only because its key was not given.
+pub(super) fn needs_key(error: &BackupError) -> bool {
+    let BackupError::File { path, flaw: Flaw::Io(cause) } = error else { return false };
+    cause.kind() == ErrorKind::PermissionDenied && is_encrypted(path)
+}
+
 /// The name of a file's encrypted copy.
 pub(in crate::commands) fn encrypted_name(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
@@ -149,16 +183,45 @@ pub(super) fn at(path: &Path, error: io::Error) -> BackupError {
     BackupError::File { path: path.to_owned(), flaw: Flaw::Io(error) }
 }
 
+/// Key pairs that `age-keygen` made for tests.
+#[cfg(test)]
+pub(in crate::commands) mod test_keys {
+    use super::SecretKeys;
+
+    pub const PUBLIC: &str = "age10tavsl90ct52sq2w0tp4mq7agtvawvgzje739g97y3y8c766cdvq2thzfz";
+    pub const SECRET: &str =
+        "AGE-SECRET-KEY-17GM2CYXAH693N26PZR2Q6RHSR22XNN8VZKQQXCVJT3NZJZR4AQQSNTRJ8V";
+    pub const OTHER_PUBLIC: &str = "age1dklx39gj62jz87ywz459meurcy20tfm92sfdj4p8k48d4cufkv4sgfrrax";
+    pub const OTHER_SECRET: &str =
+        "AGE-SECRET-KEY-1TENY65CAYGYUR9RE8J9MKCUMFZVP9ZQMD6D4JPYRVF6SZC9CYVDQ76R2T9";
+
+    /// As `--identity` reads a file with these lines.
+    pub fn identity(secrets: &[&str]) -> SecretKeys {
+        let home = tempfile::tempdir().expect("a folder");
+        let file = home.path().join("key");
+        std::fs::write(&file, secrets.join("\n")).expect("a file");
+        SecretKeys::read(Some(file.as_path())).expect("keys")
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs;
 
+    use super::test_keys::{OTHER_SECRET, PUBLIC, SECRET, identity};
     use super::*;
 
-    /// A key pair that `age-keygen` made for these tests.
-    const PUBLIC: &str = "age10tavsl90ct52sq2w0tp4mq7agtvawvgzje739g97y3y8c766cdvq2thzfz";
-    const SECRET: &str =
-        "AGE-SECRET-KEY-17GM2CYXAH693N26PZR2Q6RHSR22XNN8VZKQQXCVJT3NZJZR4AQQSNTRJ8V";
+    #[test]
+    fn the_public_key_of_a_file_is_that_of_the_secret_key_which_opens_it() {
+        let home = tempfile::tempdir().expect("a folder");
+        let file = home.path().join("backup");
+        let public = PublicKey::parse(Some(PUBLIC)).expect("valid").expect("a key");
+        let writer = public.encrypt(Vec::new()).expect("a writer");
+        fs::write(&file, writer.finish().expect("finished")).expect("a file");
+
+        assert_eq!(identity(&[OTHER_SECRET, SECRET]).public_key_of(&file), Some(PUBLIC));
+        assert_eq!(identity(&[OTHER_SECRET]).public_key_of(&file), None);
+    }
 
     #[test]
     fn a_key_in_the_wrong_place_is_refused_and_not_repeated() {

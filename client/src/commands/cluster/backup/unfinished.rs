@@ -1,0 +1,89 @@
+//! What a copy to a second folder leaves there until it is finished, so that a restore can tell
+//! that a newer backup never arrived.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+use jam_proto::wire::v1::BackupHead;
+use jam_world::system;
+use serde::{Deserialize, Serialize};
+
+use super::listing::modified;
+use crate::print::{dates, text};
+
+/// The file that is being copied.
+pub(in crate::commands) const PART: &str = "copy.part";
+const MARKER: &str = "unfinished.json";
+
+/// The newest backup that the copy brings. It is not encrypted, so it holds none of its contents.
+#[derive(Serialize, Deserialize)]
+struct Marker {
+    #[serde(with = "hex")]
+    cluster: Vec<u8>,
+    index: u64,
+    taken_unix: i64,
+}
+
+/// Call it before the first byte of a copy.
+pub(in crate::commands) fn mark(folder: &Path, newest: &BackupHead) -> io::Result<()> {
+    let marker = Marker {
+        cluster: newest.cluster_id.clone(),
+        index: newest.index,
+        taken_unix: newest.taken_unix,
+    };
+    // Not by a rename: on a full disk, the empty file still tells of the attempt.
+    let path = folder.join(MARKER);
+    let mut file =
+        system::open_private(File::options().write(true).create(true).truncate(true), &path)?;
+    file.write_all(&serde_json::to_vec(&marker)?)?;
+    file.sync_all()?;
+    system::sync_path(folder)
+}
+
+/// Call it once every backup is in place.
+pub(in crate::commands) fn unmark(folder: &Path) -> io::Result<()> {
+    for name in [PART, MARKER] {
+        match fs::remove_file(folder.join(name)) {
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+            _ => {}
+        }
+    }
+    system::sync_path(folder)
+}
+
+/// A file that shows that a copy to `folder` was cut short.
+pub(super) fn trace_in(folder: &Path) -> Option<PathBuf> {
+    [MARKER, PART].into_iter().map(|name| folder.join(name)).find(|it| it.exists())
+}
+
+/// A warning if a copy to `folder` was cut short that may be newer than the backup `file`.
+pub(super) fn warning(folder: &Path, file: &Path, head: &BackupHead) -> Option<String> {
+    let trace = trace_in(folder)?;
+    let name = text::path(file);
+    let advice =
+        "If you still have that machine's data folder, restore from its `backups` instead.";
+
+    let bytes = fs::read(folder.join(MARKER)).unwrap_or_default();
+    let Ok(marker) = serde_json::from_slice::<Marker>(&bytes) else {
+        let may_be_newer = file.parent() == Some(folder) || modified(&trace) > modified(file);
+        let folder = text::path(folder);
+        return may_be_newer.then(|| {
+            format!("A copy to {folder} was cut short, so {name} may lack later changes. {advice}")
+        });
+    };
+
+    let is_newer = match marker.cluster == head.cluster_id {
+        true => (marker.index, marker.taken_unix) > (head.index, head.taken_unix),
+        false => marker.taken_unix > head.taken_unix,
+    };
+    is_newer.then(|| {
+        format!(
+            "The copy of a newer backup ({}) to {} was cut short, so {name} has only the state \
+             of {}. {advice}",
+            dates::minute(marker.taken_unix),
+            text::path(folder),
+            dates::minute(head.taken_unix)
+        )
+    })
+}
