@@ -13,6 +13,7 @@ mod defaults;
 mod folder;
 mod founder;
 mod friends;
+mod last_backup;
 mod logins;
 mod music;
 mod next_party;
@@ -37,6 +38,7 @@ mod takeover;
 mod watch;
 
 use self::folder::{Folder, LastRun};
+use self::last_backup::LastBackup;
 use self::node::Node;
 use self::player::{Player, Stop};
 use self::sources::Sources;
@@ -64,17 +66,20 @@ pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failu
     let mut node = Node::start(typed, &folder, &folder.node(), &args, &sources)?;
     let local = node::options(typed, node.listen)?;
     let (mut player, run) = (Player::new(&local, &args, &folder), LastRun::of(&args, node.listen));
+    let mut last_backup = LastBackup::new(&folder.path);
     let hold_node = node.hold_at_shutdown();
     let ended = tokio::select! {
         never = hold_node => match never {},
-        ended = Box::pin(host(&mut player, &sources, run, &mut end)) => ended,
+        ended = Box::pin(host(&mut player, &sources, run, &mut last_backup, &mut end)) => ended,
         failure = node.exited() => Err(rejoin::explain_removal(failure)),
         () = takeover::requested(&folder.path) => {
             banner::notice(&local, "replaced", "`jam host --recover` has taken over.").await;
+            last_backup.hurry();
             Ok(())
         }
     };
     node.stop().await;
+    last_backup.finish(&local, &mut end).await;
     ended.and(subsonic::discard_pending(&folder))
 }
 
@@ -103,6 +108,7 @@ async fn host(
     player: &mut Player<'_>,
     sources: &Sources,
     run: LastRun,
+    last_backup: &mut LastBackup,
     end: &mut EndSignals,
 ) -> Result<(), Failure> {
     let Player { local, args, folder, .. } = *player;
@@ -127,14 +133,15 @@ async fn host(
         never = Box::pin(suspend::run(&admin, folder)) => match never {},
         never = quorum::watch(&admin, args, folder) => match never {},
         never = logins::record_sync_time(&admin, folder) => match never {},
-        never = backups::run(&admin, &folder.path) => match never {},
+        never = backups::run(&admin, &last_backup.copier) => match never {},
     };
-    // Another signal skips the rest.
-    if let Ok(mut again) = EndSignals::listen() {
-        tokio::select! {
-            () = quit::run(local, args, folder, stop == Stop::ByHand) => {}
-            () = again.recv() => {}
-        }
+    // Another signal skips the rest. The old listener may still hold the first one.
+    if let Ok(again) = EndSignals::listen() {
+        *end = again;
+    }
+    tokio::select! {
+        () = quit::run(local, args, folder, stop == Stop::ByHand, last_backup) => {}
+        () = end.recv() => last_backup.hurry(),
     }
     Ok(())
 }

@@ -55,7 +55,7 @@ pub(crate) struct HostArgs {
     /// Also copy the daily backups to this existing folder, on another disk; `none` stops that [default: that of the last run]
     #[arg(long, value_name = "DIR")]
     pub backup_folder: Option<PathBuf>,
-    /// Encrypt the copies in --backup-folder to this public key from `age-keygen`; `none` stops that [default: that of the last run]
+    /// Encrypt the copies in --backup-folder to this public key from `age-keygen`; `none` stops that [default: that of the last run, or of a restored backup]
     #[arg(long, value_name = "KEY", hide_env_values = true)]
     pub encrypt_to: Option<String>,
     /// The file with the secret key of an encrypted backup, for --restore

@@ -6,14 +6,17 @@ use tokio::sync::oneshot;
 
 use crate::error::Failure;
 
-/// Unlike a blocking task, the thread does not delay the exit.
-pub(super) async fn on_thread<T: Send + 'static>(
+/// The work begins at once. Unlike a blocking task, the thread does not delay the exit.
+pub(super) fn on_thread<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
-) -> Result<T, Failure> {
+) -> impl Future<Output = Result<T, Failure>> {
     let (sender, done) = oneshot::channel();
     let thread = std::thread::Builder::new().name("jam-backup".into());
-    thread.spawn(move || drop(sender.send(work()))).map_err(cannot_run)?;
-    done.await.map_err(|error| cannot_run(io::Error::other(error)))?
+    let spawned = thread.spawn(move || drop(sender.send(work())));
+    async move {
+        spawned.map_err(cannot_run)?;
+        done.await.map_err(|error| cannot_run(io::Error::other(error)))?
+    }
 }
 
 pub(super) fn cannot_run(error: io::Error) -> Failure {

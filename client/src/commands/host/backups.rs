@@ -7,6 +7,7 @@ use std::convert::Infallible;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, UNIX_EPOCH};
 
 use jam_backup::{State, Writer};
@@ -20,6 +21,7 @@ use tokio::time::{Instant, sleep};
 
 use super::backup_thread::{cannot_run, on_thread};
 use super::folder::{BACKUPS, BACKUPS_KEPT, NODE, unusable};
+use super::second_folder::Copier;
 use super::{banner, quorum, second_folder, swap};
 use crate::cli::Options;
 use crate::commands::cluster::backup::attachments::{irreplaceable, songs_of, subscriptions_of};
@@ -37,6 +39,9 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 /// More than one, so that the backups of short runs are deleted in time.
 const DELETED_PER_BACKUP: usize = 2;
 
+/// The backup at the exit may begin while the thread of an earlier one still writes the same file.
+static WRITING: Mutex<()> = Mutex::new(());
+
 /// The backups of one cluster.
 struct Backups {
     data: PathBuf,
@@ -46,12 +51,13 @@ struct Backups {
     suffix: String,
 }
 
-pub(super) async fn run(admin: &Options, data: &Path) -> Infallible {
-    let backups = Backups::new(data, &quorum::ready(admin).await.cluster_id);
+pub(super) async fn run(admin: &Options, copier: &Arc<Copier>) -> Infallible {
+    let backups = Backups::new(&copier.data, &quorum::ready(admin).await.cluster_id);
+    copier.cluster.get_or_init(|| backups.cluster.clone());
     let changed = Notify::new();
     tokio::select! {
         never = keep_writing(admin, &backups, &changed) => never,
-        never = second_folder::run(admin, data, &backups.cluster, &changed) => never,
+        never = second_folder::run(admin, copier, &changed) => never,
     }
 }
 
@@ -97,16 +103,12 @@ async fn keep_writing(admin: &Options, backups: &Backups, changed: &Notify) -> I
     }
 }
 
-pub(super) async fn write_latest(admin: &Options, data: &Path) {
-    let Ok(cluster) = admin.find_for_operator().await else { return };
-    let backups = Backups::new(data, &cluster.status().cluster_id);
-    let outcome = async {
-        write(admin, data, &backups.latest(), None).await?;
-        second_folder::copy(data, &backups.cluster).await
-    };
-    if let Err(failure) = outcome.await {
-        banner::notice(admin, "no_backup", &format!("Can't back up: {failure}")).await;
-    }
+/// Writes the latest state to the data folder. It does not copy it.
+pub(super) async fn write_latest(admin: Options, copier: Arc<Copier>) -> Result<(), Failure> {
+    let cluster = admin.find_for_operator().await?;
+    let backups = Backups::new(&copier.data, &cluster.status().cluster_id);
+    copier.cluster.get_or_init(|| backups.cluster.clone());
+    write(&admin, &copier.data, &backups.latest(), None).await.map(drop)
 }
 
 /// Such as `2026-12-25`, in UTC.
@@ -172,6 +174,7 @@ async fn write(
 ) -> Result<Option<blake3::Hash>, Failure> {
     let (admin, data, file) = (admin.clone(), data.to_owned(), file.to_owned());
     on_thread(move || {
+        let _turn = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let fetch = async { download::state(&mut admin.find_for_operator().await?, false).await };
         let state = runtime.map_err(cannot_run)?.block_on(fetch)?;

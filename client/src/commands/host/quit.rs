@@ -8,7 +8,8 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::folder::Folder;
-use super::{account, backups, banner, friends, node, prompt, quorum};
+use super::last_backup::LastBackup;
+use super::{account, banner, friends, node, prompt, quorum};
 use crate::cli::target::Target;
 use crate::cli::{HostArgs, OnQuit, Options};
 use crate::commands::View;
@@ -20,23 +21,49 @@ use crate::print::text;
 
 /// For each step that the exit can do without.
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);
+/// For the backup of a large state, once the votes have moved. At a shutdown the node stays 60 s.
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(30);
 /// The node answers within about 10 s.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(15);
 
-pub(super) async fn run(local: &Options, args: &HostArgs, folder: &Folder, is_by_hand: bool) {
+pub(super) async fn run(
+    local: &Options,
+    args: &HostArgs,
+    folder: &Folder,
+    is_by_hand: bool,
+    last_backup: &mut LastBackup,
+) {
     let admin = &node::admin(local, &folder.path);
-    let Ok(Ok(now)) = timeout(STEP_TIMEOUT, quorum::show(admin)).await else { return };
+    last_backup.prepare(admin);
+    let Ok(Ok(now)) = timeout(STEP_TIMEOUT, quorum::show(admin)).await else {
+        return last_backup.write(admin, BACKUP_TIMEOUT).await;
+    };
     if !now.has_quorum {
+        last_backup.give_up(admin, "the party has no quorum").await;
         return friends::end_party(admin, folder, &now).await;
     }
-    let _ = timeout(STEP_TIMEOUT, backups::write_latest(admin, &folder.path)).await;
+
+    last_backup.write(admin, STEP_TIMEOUT).await;
+    settle_party(local, args, folder, is_by_hand, &now).await;
+    last_backup.write(admin, BACKUP_TIMEOUT).await;
+}
+
+/// Leaves a party that has a quorum, or ends it.
+async fn settle_party(
+    local: &Options,
+    args: &HostArgs,
+    folder: &Folder,
+    is_by_hand: bool,
+    now: &ShowFailoverReply,
+) {
+    let admin = &node::admin(local, &folder.path);
     if folder.state().is_joined {
         leave(admin, false, is_by_hand).await;
-        return friends::end_party(admin, folder, &now).await;
+        return friends::end_party(admin, folder, now).await;
     }
-    let can_go_on = others_have_quorum(&now);
+    let can_go_on = others_have_quorum(now);
     let choice = match args.on_quit {
-        None if is_by_hand && can_go_on => prompt::end_or_leave(local, &question(&now)).await,
+        None if is_by_hand && can_go_on => prompt::end_or_leave(local, &question(now)).await,
         given => given,
     };
     let is_alone = now.machines.len() < 2;
@@ -55,11 +82,11 @@ pub(super) async fn run(local: &Options, args: &HostArgs, folder: &Folder, is_by
         banner::remark(local, &format!("The party {state}. To resume it, run `{command}`.")).await;
     }
     if is_alone {
-        return friends::end_party(admin, folder, &now).await;
+        return friends::end_party(admin, folder, now).await;
     }
     if ends {
         leave(admin, true, is_by_hand).await;
-        return friends::end_party(admin, folder, &now).await;
+        return friends::end_party(admin, folder, now).await;
     }
     let text = match can_go_on {
         true => {

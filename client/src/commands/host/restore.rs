@@ -13,7 +13,7 @@ use jam_world::system;
 use serde_json::json;
 
 use super::folder::{BACKUPS, Folder, PASSWORD, SONGS, State, unusable};
-use super::{account, backups, banner, founder, party, prompt, swap};
+use super::{account, backups, banner, founder, party, prompt, second_folder, swap};
 use crate::cli::{BackupPlace, HostArgs, Options, hosts};
 use crate::commands::cluster::backup::choice::{Choice, choose, warn_of_newer_in};
 use crate::commands::cluster::backup::encryption::SecretKeys;
@@ -42,6 +42,12 @@ pub(super) async fn run(
     let staged = stage(typed, args, &place, &keys, &folder).await;
     // What is left now is discarded by the next start.
     let what = staged.inspect_err(|_| drop(swap::finish(&folder)))?;
+    if args.encrypt_to.is_none()
+        && let BackupPlace::Path(file) = &place
+        && let Some(key) = keys.public_key_of(file)
+    {
+        second_folder::inherit_key(typed, path, key).await?;
+    }
     let mut state = folder.state();
     // The backup may be from before copying was turned on, which must not look like an operator's choice.
     state.copied_sources.clear();

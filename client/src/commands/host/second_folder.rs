@@ -1,104 +1,63 @@
 //! `--backup-folder`: copies of the automatic backups on another disk. A disk that is missing or hangs holds up nothing else.
 
 mod mirror;
+mod settings;
 
 use std::convert::Infallible;
-use std::fs;
-use std::io::{self, ErrorKind};
+use std::fs::File;
+use std::io::BufReader;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use jam_world::{World, replace_secret};
-use serde::{Deserialize, Serialize};
+use futures_util::FutureExt;
+use futures_util::future::LocalBoxFuture;
+use indicatif::ProgressBar;
+use jam_fetch::Url;
+use jam_proto::error_code::ErrorCode;
+use jam_world::World;
 use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use self::mirror::Mirror;
-use super::folder::{self, BACKUPS, unusable};
-use super::{backup_thread, banner};
-use crate::cli::{HostArgs, Options};
-use crate::commands::cluster::backup::encryption::{PublicKey, STORE_REFUSAL};
+use self::settings::{SecondFolder, cannot_copy};
+pub(super) use self::settings::{check_key, configure, inherit_key};
+use super::backup_thread::on_thread;
+use super::banner;
+use super::folder::{self, BACKUPS};
+use crate::cli::Options;
+use crate::commands::cluster::backup::encryption::PublicKey;
+use crate::commands::cluster::backup::listing::has_encrypted_backups;
 use crate::error::Failure;
 use crate::print::text;
 
-/// In the data folder. The node reads it for the operator's page.
-const FILE: &str = "second-folder.json";
 const RETRY_PAUSE: Duration = Duration::from_secs(5 * 60);
 
-/// The copy at the exit may begin while the thread of an earlier one still runs.
-static COPYING: Mutex<()> = Mutex::new(());
+/// The folder with the copies. `None`: there is nothing to copy, or no second folder.
+pub(super) type Copied = Result<Option<PathBuf>, Failure>;
 
-/// The settings, which later runs keep, and how the last copy went.
-#[derive(Default, Serialize, Deserialize)]
-#[serde(default)]
-struct SecondFolder {
-    folder: Option<PathBuf>,
-    encrypt_to: Option<String>,
-    copied_unix: Option<i64>,
-    problem: Option<String>,
+/// Makes the copies of one run of `jam host`.
+pub(super) struct Copier {
+    pub data: PathBuf,
+    /// The start of the cluster's id, in hex, once the node has told it.
+    pub cluster: OnceLock<String>,
+    /// The bytes of the running copy. It is hidden unless somebody waits for them.
+    pub progress: ProgressBar,
+    /// The copy at the exit may begin while the thread of an earlier one still runs.
+    turn: Mutex<()>,
+    /// A station's password was copied unencrypted, and the user has not been told yet.
+    has_exposed_password: AtomicBool,
 }
 
-/// Refuses a wrong `--encrypt-to` before anything starts.
-pub(super) fn check_key(args: &HostArgs) -> Result<(), Failure> {
-    let has_store = std::env::var_os("JAM_BACKUP_STORE").is_some_and(|it| !it.is_empty());
-    match PublicKey::parse(args.encrypt_to.as_deref())? {
-        Some(_) if has_store => {
-            Err(Failure::Usage(format!("JAM_BACKUP_STORE is set, and {STORE_REFUSAL}")))
-        }
-        _ => Ok(()),
-    }
-}
-
-/// Saves the flags, if any were given. Each keeps its last value otherwise, so a new folder stays encrypted.
-pub(super) async fn configure(
-    local: &Options,
-    args: &HostArgs,
-    data: &Path,
-) -> Result<(), Failure> {
-    if args.backup_folder.is_none() && args.encrypt_to.is_none() {
-        return Ok(());
-    }
-    let saved = SecondFolder::read(data)?;
-    let folder = match &args.backup_folder {
-        None => saved.folder.clone(),
-        Some(given) if given.as_os_str() == "none" => None,
-        Some(given) => Some(std::path::absolute(given).map_err(|error| cannot_copy(given, error))?),
-    };
-    let encrypt_to =
-        args.encrypt_to.clone().or_else(|| saved.encrypt_to.clone()).filter(|it| it != "none");
-    if folder.is_none() && args.encrypt_to.is_some() && encrypt_to.is_some() {
-        let text = "No backup is encrypted yet: --encrypt-to applies to the copies in --backup-folder DIR.";
-        banner::notice(local, "unencrypted", text).await;
-    }
-    if folder == saved.folder && encrypt_to == saved.encrypt_to {
-        return Ok(());
-    }
-    if let Some(earlier) = saved.folder.filter(|_| saved.copied_unix.is_some())
-        && saved.encrypt_to.is_none()
-        && encrypt_to.is_some()
-    {
-        let text = format!(
-            "The earlier copies in {} are not encrypted. Delete their subfolders once the new copies are there.",
-            text::path(&earlier)
-        );
-        banner::notice(local, "unencrypted", &text).await;
-    }
-    SecondFolder { folder, encrypt_to, ..SecondFolder::default() }.write(data)
-}
-
-/// Copies the backups of `cluster` whenever one was `written`, and retries after a failure.
-pub(super) async fn run(
-    admin: &Options,
-    data: &Path,
-    cluster: &str,
-    written: &Notify,
-) -> Infallible {
+/// Copies the backups whenever one was `written`, and retries after a failure.
+pub(super) async fn run(admin: &Options, copier: &Arc<Copier>, written: &Notify) -> Infallible {
     let mut reported = String::new();
     written.notified().await;
     loop {
-        let outcome = copy(data, cluster).await;
+        let outcome = copier.start().await;
+        copier.warn_of_password(admin).await;
         let message = match &outcome {
             Ok(None) => String::new(),
             Ok(Some(folder)) => format!("The backups are copied to {}", text::path(folder)),
@@ -111,6 +70,9 @@ pub(super) async fn run(
                 let fields = json!({"folder": text::path(folder)});
                 banner::event(admin, "backup_copied", &message, fields).await;
             }
+            Err(failure) if failure.code() == ErrorCode::NotConfirmed => {
+                banner::notice(admin, "unencrypted", &message).await;
+            }
             Err(_) => banner::notice(admin, "no_backup", &message).await,
         }
         reported = message;
@@ -122,61 +84,186 @@ pub(super) async fn run(
     }
 }
 
-/// Returns the folder with the copies. `None`: there is no second folder.
-pub(super) async fn copy(data: &Path, cluster: &str) -> Result<Option<PathBuf>, Failure> {
-    let data = data.to_owned();
-    let cluster = cluster.to_owned();
-    backup_thread::on_thread(move || {
-        let _turn = COPYING.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut second = SecondFolder::read(&data)?;
-        let Some(root) = second.folder.clone() else { return Ok(None) };
-        // Several machines and clusters may share the second folder, and each deletes only in its own part.
-        let machine = folder::read_state(&data)?.unwrap_or_default().name;
-        let mut name = format!("{machine}-{cluster}");
-        // A backup must not share songs that were encrypted to an earlier key.
-        if let Some(key) = &second.encrypt_to {
-            name += &format!("-{}", &blake3::hash(key.as_bytes()).to_hex()[..8]);
+impl Copier {
+    pub fn new(data: &Path) -> Arc<Self> {
+        Arc::new(Self {
+            data: data.to_owned(),
+            cluster: OnceLock::new(),
+            progress: ProgressBar::hidden(),
+            turn: Mutex::new(()),
+            has_exposed_password: AtomicBool::new(false),
+        })
+    }
+
+    /// Whether this run has a second folder. Settings that can't be read may name one.
+    pub fn has_work(&self) -> bool {
+        let has_none = SecondFolder::read(&self.data).is_ok_and(|it| it.folder.is_none());
+        self.cluster.get().is_some() && !has_none
+    }
+
+    /// The copy runs whether or not the result is awaited.
+    pub fn start(self: &Arc<Self>) -> LocalBoxFuture<'static, Copied> {
+        let copier = Arc::clone(self);
+        on_thread(move || copier.copy()).boxed_local()
+    }
+
+    pub async fn warn_of_password(&self, options: &Options) {
+        if self.has_exposed_password.swap(false, Ordering::Relaxed) {
+            let text = "The copies in the second folder are not encrypted, and hold the password \
+                        in a station's address. To encrypt them, give --encrypt-to a public key \
+                        from `age-keygen`.";
+            banner::notice(options, "unencrypted", text).await;
         }
-        let mirror = Mirror {
-            from: data.join(BACKUPS),
-            to: root.join(name),
-            suffix: format!("-{cluster}.jam"),
-            key: PublicKey::parse(second.encrypt_to.as_deref())?,
-        };
-        let outcome = mirror.update().map_err(|error| cannot_copy(&root, error));
+    }
+
+    /// Blocks.
+    fn copy(&self) -> Copied {
+        let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(cluster) = self.cluster.get() else { return Ok(None) };
+        let mut second = SecondFolder::read(&self.data)?;
+        let Some(root) = second.folder.clone() else { return Ok(None) };
+        let mirror = self.mirror(&root, cluster, second.encrypt_to.as_deref())?;
+
+        let fresh = mirror.due_backups();
+        let outcome = expect_no_downgrade(&second, &root)
+            .and_then(|()| mirror.update().map_err(|error| cannot_copy(&root, error)));
         second.problem = outcome.as_ref().err().map(ToString::to_string);
         if outcome.is_ok() {
             second.copied_unix = Some(World::real().clock.unix_secs());
         }
-        second.write(&data)?;
-        outcome.map(|()| Some(mirror.to))
-    })
-    .await
-}
 
-fn cannot_copy(folder: &Path, error: io::Error) -> Failure {
-    Failure::local(format!("can't copy to {}", text::path(folder)), error)
-}
-
-impl SecondFolder {
-    fn read(data: &Path) -> Result<Self, Failure> {
-        let file = data.join(FILE);
-        match fs::read(&file) {
-            Ok(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
-                let what = format!(
-                    "{} is damaged; delete it, and give --backup-folder and any --encrypt-to again",
-                    text::path(&file)
-                );
-                Failure::local(what, error.into())
-            }),
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Self::default()),
-            Err(error) => Err(unusable(data, error)),
+        // A copy that has failed may have written some of them.
+        let may_expose = mirror.key.is_none() && !second.has_warned_of_password;
+        if may_expose && mirror.to.is_dir() && fresh.iter().any(|it| has_station_password(it)) {
+            second.has_warned_of_password = true;
+            self.has_exposed_password.store(true, Ordering::Relaxed);
         }
+        second.write(&self.data)?;
+        outcome.map(|()| Some(mirror.to))
     }
 
-    fn write(&self, data: &Path) -> Result<(), Failure> {
-        let bytes = serde_json::to_vec(self).map_err(|error| unusable(data, error.into()))?;
-        replace_secret(World::real().disk.as_ref(), &data.join(FILE), &bytes)
-            .map_err(|error| unusable(data, error))
+    fn mirror(&self, root: &Path, cluster: &str, key: Option<&str>) -> Result<Mirror, Failure> {
+        // Several machines and clusters may share the second folder, and each deletes only in its own part.
+        let machine = folder::read_state(&self.data)?.unwrap_or_default().name;
+        let mut name = format!("{machine}-{cluster}");
+        // A backup must not share songs that were encrypted to an earlier key.
+        if let Some(key) = key {
+            name += &format!("-{}", &blake3::hash(key.as_bytes()).to_hex()[..8]);
+        }
+        Ok(Mirror {
+            from: self.data.join(BACKUPS),
+            to: root.join(name),
+            suffix: format!("-{cluster}.jam"),
+            key: PublicKey::parse(key)?,
+            progress: self.progress.clone(),
+        })
+    }
+}
+
+/// Refuses to begin plain copies beside encrypted ones, unless the user has asked for them.
+fn expect_no_downgrade(second: &SecondFolder, root: &Path) -> Result<(), Failure> {
+    let has_begun = second.copied_unix.is_some();
+    let is_decided = second.encrypt_to.is_some() || second.is_plain_chosen || has_begun;
+    if is_decided || !has_encrypted_backups(root) {
+        return Ok(());
+    }
+    let why = format!(
+        "{} holds encrypted backups, and the new ones would be unencrypted; start again with \
+         `--encrypt-to KEY`, or with `--encrypt-to none` to allow that",
+        text::path(root)
+    );
+    Err(Failure::refused(ErrorCode::NotConfirmed, why))
+}
+
+/// A backup that can't be read counts as having none.
+fn has_station_password(backup: &Path) -> bool {
+    let Ok(file) = File::open(backup) else { return false };
+    let Ok(state) = jam_backup::read_state(BufReader::new(file), backup) else { return false };
+    let lists = state.shard.to_wire().stations;
+    let mut stations = lists.iter().flat_map(|list| &list.stations);
+    stations.any(|station| Url::parse(&station.url).is_ok_and(|url| url.password().is_some()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use jam_backup::{State, Writer};
+    use jam_proto::level::FeatureLevel;
+    use jam_proto::shard::Shard;
+    use jam_proto::wire::log::v1::{SavedStation, SavedStations};
+    use jam_proto::wire::v1::BackupHead;
+
+    use super::*;
+    use crate::commands::cluster::backup::encryption::test_keys::PUBLIC;
+
+    /// A new data folder, which copies to `disk` beside it.
+    fn machine(home: &Path, name: &str, settings: SecondFolder) -> Arc<Copier> {
+        let data = home.join(name);
+        let disk = home.join("disk");
+        for folder in [&data.join(BACKUPS), &disk] {
+            fs::create_dir_all(folder).expect("a folder");
+        }
+        SecondFolder { folder: Some(disk), ..settings }.write(&data).expect("saved");
+
+        let copier = Copier::new(&data);
+        copier.cluster.get_or_init(|| name.to_owned());
+        back_up(&copier, "http://radio.example/open");
+        copier
+    }
+
+    /// Writes a backup with one saved station.
+    fn back_up(copier: &Copier, url: &str) {
+        let station = SavedStation { id: 1, url: url.to_owned(), ..Default::default() };
+        let list = SavedStations { owner: "ann".to_owned(), last_id: 1, stations: vec![station] };
+        let mut snapshot = Shard::default().to_wire();
+        snapshot.level = FeatureLevel::LIVE.0;
+        snapshot.stations = vec![list];
+        let shard = Shard::from_wire(&snapshot).expect("a state");
+
+        let name = format!("latest-{}.jam", copier.cluster.get().expect("a cluster"));
+        let head = BackupHead { cluster_id: vec![1; 16], ..BackupHead::default() };
+        let writer = Writer::open(&copier.data.join(BACKUPS).join(name)).expect("a writer");
+        writer.finish(State::of(head, shard)).expect("a backup");
+    }
+
+    fn encrypted() -> SecondFolder {
+        SecondFolder { encrypt_to: Some(PUBLIC.to_owned()), ..SecondFolder::default() }
+    }
+
+    #[test]
+    fn plain_copies_begin_beside_encrypted_ones_only_on_request() {
+        let home = tempfile::tempdir().expect("a folder");
+        let earlier = machine(home.path(), "earlier", SecondFolder::default());
+        earlier.copy().expect("copied");
+        machine(home.path(), "old", encrypted()).copy().expect("copied");
+
+        let refusal = machine(home.path(), "new", SecondFolder::default()).copy();
+        assert!(refusal.is_err_and(|it| it.to_string().contains("--encrypt-to none")));
+        assert_eq!(fs::read_dir(home.path().join("disk")).expect("a folder").count(), 2);
+
+        let chosen = SecondFolder { is_plain_chosen: true, ..SecondFolder::default() };
+        machine(home.path(), "new", chosen).copy().expect("it was asked for");
+        earlier.copy().expect("it had begun");
+    }
+
+    #[test]
+    fn a_stations_password_in_a_plain_copy_is_reported_once() {
+        const PRIVATE: &str = "http://dj:secret@radio.example/jazz";
+        let home = tempfile::tempdir().expect("a folder");
+        let reports = |copier: &Copier| {
+            copier.copy().expect("copied");
+            copier.has_exposed_password.swap(false, Ordering::Relaxed)
+        };
+
+        let plain = machine(home.path(), "plain", SecondFolder::default());
+        assert!(!reports(&plain));
+        back_up(&plain, PRIVATE);
+        assert!(reports(&plain));
+        assert!(!reports(&plain));
+
+        let safe = machine(home.path(), "safe", encrypted());
+        back_up(&safe, PRIVATE);
+        assert!(!reports(&safe));
     }
 }

@@ -117,9 +117,15 @@ async fn encrypted_backups_open_with_age_and_only_with_their_key() {
     let refused = new.jam(&["cluster", "restore", &file, "--data=data", "--identity=wrong.key"]);
     assert!(text(&refused["error"]["message"]).contains("another key"));
     assert!(!new.path("data").exists());
-    let _host = new.silent(&[&restore, "--identity=right.key"]).await;
+    fs::create_dir(new.path("disk")).expect("a folder");
+    let _host = new.silent(&[&restore, "--identity=right.key", "--backup-folder=disk"]).await;
     assert!(fs::read(new.path(&format!("data/node/{stored}"))).expect("the song") == song);
     assert!(new.read(&subscription).contains(FEED));
+
+    // The new machine goes on encrypting to the same key.
+    let copied = new.line(|line| line["kind"] == "backup_copied").await;
+    let copy = format!("{}/shared.uploads/{stored}.age", text(&copied["folder"]));
+    assert!(age(&new, "age", &["-d", "-i", "right.key", &copy]) == song);
 }
 
 #[tokio::test]

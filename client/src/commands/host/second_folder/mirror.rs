@@ -2,18 +2,21 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
+use indicatif::ProgressBar;
+use jam_proto::wire::v1::BackupHead;
 use jam_world::system;
 
 use crate::commands::cluster::backup::attachments::{SHARED_SONGS, songs_of, subscriptions_of};
 use crate::commands::cluster::backup::encryption::{PublicKey, encrypted_name};
+use crate::commands::cluster::backup::unfinished;
 use crate::commands::host::folder::{BACKUPS_KEPT, SONGS};
 use crate::commands::host::swap::{rename, unless_missing};
 
-/// The file that is being copied.
-const UNFINISHED: &str = "copy.part";
+/// A large file is synced in steps, so that the progress is that of the disk and not of its cache.
+const STEP_BYTES: u64 = 4 << 20;
 
 pub(super) struct Mirror {
     /// The local backups.
@@ -23,6 +26,8 @@ pub(super) struct Mirror {
     /// How the names of this cluster's backups end.
     pub suffix: String,
     pub key: Option<PublicKey>,
+    /// Counts the bytes of an update.
+    pub progress: ProgressBar,
 }
 
 impl Mirror {
@@ -30,12 +35,58 @@ impl Mirror {
     pub fn update(&self) -> io::Result<()> {
         self.make_folder(&self.to.join(SHARED_SONGS))?;
         let local = backups_in(&self.from, &self.suffix)?;
+        if let Some(newest) = self.newest(&local) {
+            unfinished::mark(&self.to, &newest)?;
+        }
+        self.progress.set_position(0);
+        self.progress.set_length(self.due_bytes(&local)?);
+
         let mut songs = BTreeSet::new();
         // The newest first, in case the disk fills up.
         for name in local.iter().rev() {
             self.copy_backup(name, &mut songs)?;
         }
+        unfinished::unmark(&self.to)?;
+
         self.prune(&local, &songs)
+    }
+
+    /// The local backups that an update would copy. Errors are left to that update. Blocks.
+    pub fn due_backups(&self) -> Vec<PathBuf> {
+        let local = backups_in(&self.from, &self.suffix).unwrap_or_default();
+        let due = local.iter().filter(|name| self.is_due(name));
+        due.map(|name| self.from.join(name)).collect()
+    }
+
+    fn is_due(&self, name: &str) -> bool {
+        is_latest(name) || !self.stored(self.to.join(name)).exists()
+    }
+
+    /// Of the states and the songs that an update would copy.
+    fn due_bytes(&self, local: &BTreeSet<String>) -> io::Result<u64> {
+        let size = |file: PathBuf| file.metadata().map_or(0, |it| it.len());
+        let mut seen = BTreeSet::new();
+        let mut bytes = 0;
+        for name in local {
+            if self.is_due(name) {
+                bytes += size(self.from.join(name));
+            }
+            let links = songs_of(&self.from.join(name));
+            for song in songs_in(&links)? {
+                if seen.insert(song.clone()) && !self.stored_song(&song).exists() {
+                    bytes += size(links.join(song));
+                }
+            }
+        }
+        Ok(bytes)
+    }
+
+    fn newest(&self, local: &BTreeSet<String>) -> Option<BackupHead> {
+        let heads = local.iter().filter_map(|name| {
+            let path = self.from.join(name);
+            jam_backup::read_head(File::open(&path).ok()?, &path).ok()
+        });
+        heads.max_by_key(|head| (head.index, head.taken_unix))
     }
 
     /// The state comes last, so a backup that has its name is whole. Adds the paths of its songs' copies to `songs`.
@@ -45,16 +96,16 @@ impl Mirror {
         let links = songs_of(&source);
         // A file with an extension is unfinished.
         for song in songs_in(&links)?.iter().filter(|it| it.extension().is_none()) {
-            let target = self.stored(self.to.join(SHARED_SONGS).join(song));
+            let target = self.stored_song(song);
             if !target.try_exists()? {
                 self.copy(File::open(links.join(song))?, &target)?;
             }
             songs.insert(target);
         }
-        let target = self.stored(self.to.join(name));
-        if !is_latest(name) && target.try_exists()? {
+        if !self.is_due(name) {
             return Ok(());
         }
+        let target = self.stored(self.to.join(name));
         let subscriptions = self.stored(subscriptions_of(&target));
         match File::open(subscriptions_of(&source)) {
             Err(error) if error.kind() == ErrorKind::NotFound => {
@@ -70,21 +121,37 @@ impl Mirror {
         if self.key.is_some() { encrypted_name(&path) } else { path }
     }
 
-    fn copy(&self, mut source: File, target: &Path) -> io::Result<()> {
+    fn stored_song(&self, song: &Path) -> PathBuf {
+        self.stored(self.to.join(SHARED_SONGS).join(song))
+    }
+
+    fn copy(&self, source: File, target: &Path) -> io::Result<()> {
         self.make_folder(target.parent().unwrap_or(&self.to))?;
-        let part = self.to.join(UNFINISHED);
-        let mut file =
+        let part = self.to.join(unfinished::PART);
+        let file =
             system::open_private(File::options().write(true).create(true).truncate(true), &part)?;
         if let Some(key) = &self.key {
-            let mut cipher = key.encrypt(&mut file)?;
-            io::copy(&mut source, &mut cipher)?;
+            let mut cipher = key.encrypt(&file)?;
+            self.transfer(source, &mut cipher, &file)?;
             cipher.finish()?;
         } else {
-            io::copy(&mut source, &mut file)?;
+            self.transfer(source, &mut &file, &file)?;
         }
         file.sync_all()?;
         drop(file);
         rename(&part, target)
+    }
+
+    /// `output` writes to `file`.
+    fn transfer(&self, mut source: File, output: &mut impl Write, file: &File) -> io::Result<()> {
+        loop {
+            let bytes = io::copy(&mut Read::by_ref(&mut source).take(STEP_BYTES), output)?;
+            self.progress.inc(bytes);
+            if bytes < STEP_BYTES {
+                return Ok(());
+            }
+            file.sync_data()?;
+        }
     }
 
     /// Deletes what the local folder has rotated out. If that folder was lost, the copies stay until it is full again.
@@ -157,11 +224,23 @@ fn names_in(folder: &Path) -> io::Result<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
+    use jam_backup::{State, Writer};
+    use jam_proto::shard::Shard;
+
     use super::*;
+    use crate::cli::BackupPlace;
+    use crate::commands::cluster::backup::choice::choose;
+    use crate::commands::cluster::backup::encryption::SecretKeys;
+    use crate::commands::cluster::backup::encryption::test_keys::PUBLIC;
 
     fn mirror(home: &Path) -> Mirror {
-        let suffix = "-c.jam".to_owned();
-        Mirror { from: home.join("backups"), to: home.join("disk/own"), suffix, key: None }
+        Mirror {
+            from: home.join("backups"),
+            to: home.join("disk/own"),
+            suffix: "-c.jam".to_owned(),
+            key: None,
+            progress: ProgressBar::hidden(),
+        }
     }
 
     /// A backup with subscriptions, and a song of its own.
@@ -193,10 +272,47 @@ mod tests {
     }
 
     #[test]
-    fn encrypted_copies_rotate_too_and_hold_no_plain_text() {
-        const KEY: &str = "age10tavsl90ct52sq2w0tp4mq7agtvawvgzje739g97y3y8c766cdvq2thzfz";
+    fn a_copy_that_breaks_off_makes_a_restore_warn_until_it_is_finished() {
         let home = tempfile::tempdir().expect("a folder");
-        let key = PublicKey::parse(Some(KEY)).expect("a key");
+        let mirror = mirror(home.path());
+        let disk = home.path().join("disk");
+        let latest = mirror.from.join("latest-c.jam");
+        let songs = songs_of(&latest).join("songs/ab");
+        for folder in [&disk, &songs] {
+            fs::create_dir_all(folder).expect("a folder");
+        }
+        let write = |index| {
+            let head = BackupHead { cluster_id: vec![1; 16], index, ..BackupHead::default() };
+            let writer = Writer::open(&latest).expect("a writer");
+            writer.finish(State::of(head, Shard::default())).expect("a backup");
+        };
+        let warnings = || {
+            let choice = choose(&BackupPlace::Path(disk.clone()), &SecretKeys::default());
+            choice.expect("a backup").warnings.join("\n")
+        };
+        write(1);
+        mirror.update().expect("copied");
+        assert_eq!(warnings(), "");
+
+        write(2);
+        let song = vec![7; STEP_BYTES as usize + 1];
+        fs::write(songs.join("long"), &song).expect("a file");
+        let obstacle = mirror.to.join(unfinished::PART);
+        fs::create_dir(&obstacle).expect("a folder");
+        mirror.update().expect_err("nothing can be written");
+        fs::remove_dir(obstacle).expect("removed");
+        assert!(warnings().contains("a newer backup"), "{}", warnings());
+
+        mirror.update().expect("copied");
+        assert_eq!(warnings(), "");
+        assert!(fs::read(mirror.stored_song(Path::new("songs/ab/long"))).expect("a song") == song);
+        assert_eq!(mirror.progress.length(), Some(mirror.progress.position()));
+    }
+
+    #[test]
+    fn encrypted_copies_rotate_too_and_hold_no_plain_text() {
+        let home = tempfile::tempdir().expect("a folder");
+        let key = PublicKey::parse(Some(PUBLIC)).expect("a key");
         let mirror = Mirror { key, ..mirror(home.path()) };
         fs::create_dir(home.path().join("disk")).expect("a folder");
         for number in 0..=BACKUPS_KEPT {
