@@ -8,6 +8,8 @@ mod ids;
 mod inbox;
 mod playlist;
 mod ratings;
+#[doc(hidden)]
+pub mod trash;
 mod wire;
 
 use std::sync::Arc;
@@ -19,6 +21,7 @@ pub use self::ids::{Mark, Visibility};
 pub use self::inbox::INBOX_SECS;
 pub use self::playlist::Playlist;
 pub use self::ratings::{IMPORT_BATCH_MAX, Imported, RATINGS_MAX, Ratings, STARS_MAX, Subject};
+use self::trash::Trash;
 use crate::author::Author;
 pub use crate::author::User;
 use crate::library::{Group, ItemId, Library, PlaylistId};
@@ -63,6 +66,7 @@ pub struct Playlists {
     followers: OrdSet<(Mark, User)>,
     inboxes: OrdMap<User, Arc<StoredInbox>>,
     edit_runs: OrdMap<PlaylistId, Arc<[EditRun]>>,
+    pub(crate) trash: Trash,
 }
 
 /// What one person owns, edits, likes and follows.
@@ -98,6 +102,12 @@ impl Playlists {
     /// All playlists and lists of likes, without an access check.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Playlist>> {
         self.lists.values()
+    }
+
+    /// The deleted playlists, without an access check.
+    #[doc(hidden)]
+    pub fn trash(&self) -> &Trash {
+        &self.trash
     }
 
     /// The songs that a person likes, newest first; `None` before their first like.

@@ -168,6 +168,7 @@ impl Shard {
     /// node. The caller stops at an entry above the level of its build: see [`crate::level::check_entry`].
     pub fn apply(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
+        self.expire_trash(times.aged);
         let sources =
             matches!(entry.op, Some(Op::Library(_))).then(|| self.library.sources.clone());
         let stated = FeatureLevel(entry.level);

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use super::trash::Deleted;
 use super::{
     Collection, Entries, Entry, Mark, Marked, Playlist, Playlists, Ratings, User, Visibility,
 };
-use crate::convert::Malformed;
+use crate::convert::{self, Malformed};
 use crate::library::{ItemId, PlaylistId, SourceId};
 use crate::wire::log::v1 as log;
 
@@ -30,7 +31,13 @@ impl Playlists {
             .edit_runs
             .iter()
             .map(|(id, runs)| log::StoredPlaylistEdits { playlist: id.0, runs: runs.to_vec() });
+        let deleted = self.trash.all.lists.values().map(|deleted| log::StoredDeletedPlaylist {
+            playlist: Some(deleted.list.to_wire()),
+            since: deleted.since.0,
+        });
         log::PlaylistsSnapshot {
+            deleted: deleted.collect(),
+            erasures: self.trash.erasures,
             inboxes: self.inboxes().map(|inbox| (**inbox).clone()).collect(),
             edits: edits.collect(),
             play_queues: play_queues.collect(),
@@ -76,6 +83,16 @@ impl Playlists {
         for stored in &wire.edits {
             all.put_edit_runs(PlaylistId(stored.playlist), stored.runs.clone());
         }
+        for stored in &wire.deleted {
+            let list = stored.playlist.as_ref().ok_or(Malformed::Missing("the playlist"))?;
+            if all.trash.all.lists.contains_key(&list.revision) {
+                return Err(Malformed::Contradiction("the revision of a deleted playlist"));
+            }
+            let list = Arc::new(Playlist::from_wire(list)?);
+            let since = convert::instant("when a playlist was deleted", stored.since)?;
+            all.trash.insert(Deleted { list, since });
+        }
+        all.trash.erasures = wire.erasures;
         Ok(all)
     }
 }

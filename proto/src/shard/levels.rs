@@ -114,6 +114,7 @@ fn needed_for_playlists(change: &log::PlaylistChange) -> FeatureLevel {
         Some(Kind::Rate(_) | Kind::ImportRatings(_)) => FeatureLevel::HOUSEHOLD,
         Some(Kind::Social(social)) => needed_for_social(social),
         Some(Kind::SaveSmart(_)) => FeatureLevel::COLLECTION,
+        Some(Kind::Restore(_) | Kind::Erase(_)) => FeatureLevel::TRASH,
     }
 }
 

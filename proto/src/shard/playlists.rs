@@ -13,6 +13,7 @@ mod play_queue;
 mod ratings;
 mod settings;
 mod smart;
+mod trash;
 
 use std::sync::Arc;
 
@@ -82,7 +83,9 @@ impl Shard {
                 Kind::Create(create) => shard.create_playlist(create, &edit).map(|()| edit.id.0),
                 Kind::Configure(settings) => shard.configure_playlist(settings, &edit).map(|()| 0),
                 Kind::SaveSmart(save) => shard.save_smart_playlist(save, &edit).map(|()| edit.id.0),
-                Kind::Delete(_) => shard.delete_playlist(&edit).map(|()| 0),
+                Kind::Delete(_) => shard.delete_playlist(&edit, times.aged).map(|()| 0),
+                Kind::Restore(_) => shard.restore_playlist(&edit).map(|()| 0),
+                Kind::Erase(_) => shard.erase_playlist(&edit).map(|()| 0),
                 Kind::SavePlayQueue(queue) => shard.save_play_queue(queue, &edit.user).map(|()| 0),
                 Kind::Add(add) => shard
                     .add_entries(add, &edit)
@@ -103,7 +106,10 @@ impl Shard {
             // Apps save their queue every few seconds, which must wake no watcher.
             shard.playlists.revision -=
                 u64::from(value.is_err() || matches!(kind, Kind::SavePlayQueue(_)));
-            Ok(Answer { revision: shard.playlists.revision, value: value? })
+            let answer = Answer { revision: shard.playlists.revision, value: value? };
+
+            shard.trim_trash(&edit, matches!(kind, Kind::SaveSmart(_)));
+            Ok(answer)
         })
     }
 
@@ -118,6 +124,8 @@ impl Shard {
                 .iter()
                 .for_each(|entry| self.count_entry(list.id, &list.owner, entry.item));
         }
+        let trash = self.playlists.trash.all.clone();
+        trash.lists.values().for_each(|deleted| self.hold_songs_of(&deleted.list));
         Ok(())
     }
 
@@ -133,6 +141,7 @@ impl Shard {
         }
         self.playlists.revision += 1;
         self.playlists.drop_followers(&followed);
+        self.forget_in_trash(&user);
         let own = own.unwrap_or_default();
         own.edited.iter().for_each(|id| self.playlists.remove_editor(*id, &user));
         own.owned.iter().chain(&own.likes).for_each(|id| self.drop_playlist(*id));

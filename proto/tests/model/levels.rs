@@ -184,6 +184,7 @@ fn levels_of_playlist_changes() {
     check(playlists, 12, [Some(Kind::Rate(any())), Some(Kind::ImportRatings(any()))]);
     check(playlists, 13, [Some(Kind::Social(any()))]);
     check(playlists, 17, [Some(Kind::SaveSmart(any()))]);
+    check(playlists, 19, [Some(Kind::Restore(any())), Some(Kind::Erase(any()))]);
 }
 
 #[test]

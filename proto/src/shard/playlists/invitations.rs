@@ -100,7 +100,17 @@ impl Shard {
             return;
         }
         let sender = User::Person(person).to_string();
-        let is_open = |it: &StoredInvitation| it.sender == sender && !it.granted && !it.withdrawn;
+        self.withdraw_invitations(|it| it.sender == sender && !it.granted);
+    }
+
+    /// An invitation from before a playlist's deletion must not admit anybody after its return.
+    pub(super) fn end_invitations_to(&mut self, id: PlaylistId) {
+        let target = Some(Selection::Playlist(id));
+        self.withdraw_invitations(|it| Selection::parse(&it.target) == target);
+    }
+
+    fn withdraw_invitations(&mut self, is_meant: impl Fn(&StoredInvitation) -> bool) {
+        let is_open = |it: &StoredInvitation| is_meant(it) && !it.withdrawn;
         let inboxes = self.playlists.inboxes().filter(|it| it.invitations.iter().any(is_open));
         let recipients: Vec<User> = inboxes.filter_map(|it| User::parse(&it.person)).collect();
         for recipient in recipients {

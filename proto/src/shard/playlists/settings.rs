@@ -16,6 +16,7 @@ use crate::playlists::{
     Playlist, User, Visibility,
 };
 use crate::shard::Shard;
+use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
 impl Shard {
@@ -79,12 +80,17 @@ impl Shard {
         Ok(())
     }
 
-    pub(super) fn delete_playlist(&mut self, edit: &Edit) -> Result<(), Rejection> {
+    pub(super) fn delete_playlist(
+        &mut self,
+        edit: &Edit,
+        aged: SharedTime,
+    ) -> Result<(), Rejection> {
         let is_shared = self.expect_editable(edit)?.visibility != Visibility::Private;
         let sender = edit.user.id().and_then(|id| self.people.get(id));
         if !(is_shared && sender.is_some_and(|it| it.kind == Kind::Operator)) {
             self.expect_owner(edit)?;
         }
+        self.copy_to_trash(edit, aged);
         self.drop_playlist(edit.id);
         Ok(())
     }

@@ -15,9 +15,9 @@ use crate::wire::log::v1 as log;
 /// The encoded rules of one playlist. 200 rules on artists fit.
 const RULES_BYTES_MAX: usize = 8 << 10;
 /// Listing a person's playlists may evaluate each of these.
-const OWN_SMART_MAX: usize = 100;
+pub(super) const OWN_SMART_MAX: usize = 100;
 /// Bounds the rules in the state to 80 MiB.
-const SMART_MAX: usize = 10_000;
+pub(super) const SMART_MAX: usize = 10_000;
 
 impl Shard {
     pub(super) fn save_smart_playlist(
@@ -48,11 +48,18 @@ impl Shard {
         Ok(())
     }
 
+    pub(super) fn smart_playlists(&self) -> impl Iterator<Item = &Arc<Playlist>> {
+        self.playlists.iter().filter(|list| list.rules.is_some())
+    }
+
     fn expect_space_for_rules(&self, owner: &User) -> Result<(), Rejection> {
-        let smart = || self.playlists.iter().filter(|list| list.rules.is_some());
-        let owned = smart().filter(|list| list.owner == *owner).count();
+        let owned = self.smart_playlists().filter(|list| list.owner == *owner).count();
         expect_at_most(owned + 1, OWN_SMART_MAX, "smart playlists of one person")?;
-        expect_at_most(smart().count() + 1, SMART_MAX, "smart playlists in the cluster")
+        expect_at_most(
+            self.smart_playlists().count() + 1,
+            SMART_MAX,
+            "smart playlists in the cluster",
+        )
     }
 }
 

@@ -5,6 +5,7 @@ mod inbox;
 mod ratings;
 mod smart;
 mod steps;
+mod trash;
 
 use jam_proto::error_code::ErrorCode::{
     Forbidden, Invalid, ItemUnknown, Limit, PersonUnknown, TrackGone,

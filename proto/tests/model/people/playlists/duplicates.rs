@@ -79,6 +79,18 @@ fn an_upload_stays_while_its_holder_may_not_see_the_folder() {
 }
 
 #[test]
+fn a_deleted_playlist_returns_with_the_song_that_its_upload_has_become() {
+    let mut lists = start();
+    lists.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::TRASH.0 }));
+    lists.done(BOB, Kind::Delete(log::DeletePlaylist {}));
+    copy(&mut lists);
+    assert!(merges(&mut lists, 0));
+
+    lists.done(BOB, Kind::Restore(log::RestorePlaylist {}));
+    assert_eq!(lists.playable(BOB), [1, 2, 3, 4]);
+}
+
+#[test]
 fn a_shared_upload_stays() {
     let mut lists = start();
     copy(&mut lists);
