@@ -126,6 +126,10 @@ export type Methods = {
   'Stations/List': { request: Input<ListStationsRequest>; reply: StationList };
   'Stations/Remove': { request: Input<RemoveStationRequest>; reply: RemoveStationReply };
   'Stations/Save': { request: Input<SaveStationRequest>; reply: SaveStationReply };
+  'Trash/Erase': { request: Input<TrashRequest>; reply: PlaylistEdit };
+  'Trash/List': { request: Input<ListTrashRequest>; reply: TrashListing };
+  'Trash/Restore': { request: Input<TrashRequest>; reply: PlaylistEdit };
+  'Trash/Show': { request: Input<ShowPlaylistRequest>; reply: PlaylistPage };
 };
 
 export type AddScrobblerReply = { added: Scrobbler; };
@@ -166,6 +170,7 @@ export type CreatePlaylistRequest = { name: string; description: string; visibil
 export type DataExportPart = { index: number; text: string; next: string; };
 export type DataExportRequest = { cursor: string; user: string; };
 export type DeletePlaylistRequest = { playlist: string; request: string; user: string; };
+export type DeletedPlaylist = { playlist: Playlist; deleted_unix: number; expires_unix: number; };
 export type DetachSpeakerRequest = { speaker: string; };
 export type DismissMissesRequest = { room: string; through: number; request: string; user: string; };
 export type DownloadPage = { title: string; songs: DownloadSong[]; total: number; revision: string; };
@@ -222,6 +227,7 @@ export type ListRequest = { type: string; within: string; order: string; seed: n
 export type ListScrobblersRequest = { };
 export type ListSpeakersRequest = { };
 export type ListStationsRequest = { words: string; user: string; };
+export type ListTrashRequest = { offset: number; limit: number; user: string; };
 export type ListedSong = { path: string; isrc: string; artist: string; title: string; album: string; length_ms: number; };
 export type ListeningNowReply = { people: ListeningPerson[]; };
 export type ListeningNowRequest = { };
@@ -255,7 +261,7 @@ export type PlayStatsRequest = { from_unix: number; to_unix: number; limit: numb
 export type PlayedSong = { song: Row; played_unix: number; seconds: number; listeners: number; room: string; room_name: string; entry: number; };
 export type PlayingList = { id: string; title: string; by: string; shuffle: boolean; seed: number; unavailable: number; };
 export type Playlist = { row: Row; description: string; visibility: string; owner: Link; editors: Link[]; followers: number; role: string; followed: boolean; revision: number; changed_unix: number; smart: boolean; rules: SmartRules | null; digest: string; };
-export type PlaylistEdit = { playlist: Playlist | null; count: number; first_entry: number; revision: number; left_out: number; };
+export type PlaylistEdit = { playlist: Playlist | null; count: number; first_entry: number; revision: number; left_out: number; restorable: boolean; weekly_times: number; };
 export type PlaylistEntry = { entry: number; song: Row; added_by: string; added_unix: number; liked: boolean; path: string; };
 export type PlaylistListing = { playlists: Playlist[]; total: number; };
 export type PlaylistPage = { playlist: Playlist; entries: PlaylistEntry[]; total: number; };
@@ -351,6 +357,8 @@ export type TakeSoundRequest = { speaker: string; take: number; at_ms: number; a
 export type Takeover = { speaker: string; by: string; at_ms: number; };
 export type TimeWarning = { time: number; partly: boolean; text: string; };
 export type TopRow = { row: Row; plays: number; seconds: number; };
+export type TrashListing = { playlists: DeletedPlaylist[]; total: number; keep_days: number; };
+export type TrashRequest = { playlist: string; request: string; user: string; };
 export type UnscheduleRequest = { room: string; id: number; request: string; user: string; };
 export type UtcOffset = { from_unix: number; secs: number; };
 export type WallTextRequest = { room: string; text: string; request: string; user: string; };

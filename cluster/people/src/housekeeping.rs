@@ -56,13 +56,16 @@ async fn remind_of_setup(directory: &Directory) -> bool {
     is_current
 }
 
-/// After somebody was forgotten, replaces the snapshot and the log entries that have the name.
+/// After somebody was forgotten or a playlist erased, replaces the snapshot and the log entries
+/// that have the name.
 pub async fn erase_forgotten(group: Group) {
     // A node that starts does not know whether it had come to that.
     let mut erased = 0;
     loop {
         poll::pause(POLL_INTERVAL).await;
-        let forgotten = group.read(|shard| shard.people().forgotten());
+        let forgotten = group.read(|shard| {
+            shard.people().forgotten().saturating_add(shard.playlists().trash().erasures())
+        });
         if forgotten > erased {
             match group.snapshot_and_purge().await {
                 Ok(()) => erased = forgotten,

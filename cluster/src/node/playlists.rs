@@ -29,6 +29,7 @@ impl Parts {
         });
         routes.add_playlists(&service, REQUEST_BYTES_MAX);
         routes.add_ratings(&service, REQUEST_BYTES_MAX);
+        routes.add_trash(&service, REQUEST_BYTES_MAX);
         routes.add_social(&Arc::new(SocialService::new(service.clone())), REQUEST_BYTES_MAX);
         service
     }

@@ -7,6 +7,7 @@ mod ratings;
 mod reader;
 mod room_songs;
 pub mod social;
+mod trash;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -103,7 +104,7 @@ impl PlaylistService {
             count,
             first_entry,
             revision: answer.revision,
-            left_out: 0,
+            ..Default::default()
         }))
     }
 
@@ -148,6 +149,7 @@ impl wire::playlists_server::Playlists for PlaylistService {
             first_entry: count.min(1),
             left_out: in_room.saturating_sub(count),
             revision: answer.revision,
+            ..Default::default()
         }))
     }
 
@@ -176,7 +178,7 @@ impl wire::playlists_server::Playlists for PlaylistService {
         &self,
         request: Request<wire::DeletePlaylistRequest>,
     ) -> Reply<wire::PlaylistEdit> {
-        self.edit(request.get_ref().playlist.clone(), request).await
+        self.delete_playlist(request).await
     }
 
     async fn add(&self, request: Request<wire::AddToPlaylistRequest>) -> Reply<wire::PlaylistEdit> {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 pub(super) enum List {
     #[default]
     Playlists,
+    DeletedPlaylists,
     LikedSongs,
     SavedAlbums,
     FollowedArtists,
@@ -23,7 +24,8 @@ impl List {
     /// The document's field that holds it, and the list that follows it.
     pub fn layout(self) -> (&'static str, Option<Self>) {
         match self {
-            Self::Playlists => ("playlists", Some(Self::LikedSongs)),
+            Self::Playlists => ("playlists", Some(Self::DeletedPlaylists)),
+            Self::DeletedPlaylists => ("deleted_playlists", Some(Self::LikedSongs)),
             Self::LikedSongs => ("likes", Some(Self::SavedAlbums)),
             Self::SavedAlbums => ("likes", Some(Self::FollowedArtists)),
             Self::FollowedArtists => ("follows", Some(Self::FollowedPlaylists)),

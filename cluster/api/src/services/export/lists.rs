@@ -49,6 +49,7 @@ impl Writer<'_> {
     async fn page(&mut self) -> Result<bool, Status> {
         let count = match self.at.list {
             List::Playlists => return self.playlist().await,
+            List::DeletedPlaylists => return self.deleted_playlist().await,
             List::LikedSongs => self.likes("song").await,
             List::SavedAlbums => self.likes("album").await,
             List::FollowedArtists => self.likes("artist").await,
@@ -76,6 +77,20 @@ impl Writer<'_> {
         Ok(true)
     }
 
+    async fn deleted_playlist(&mut self) -> Result<bool, Status> {
+        let offset = self.at.offset;
+        let asked = wire::ListTrashRequest { offset, limit: 1, user: self.caller.name.clone() };
+        let service = &*self.services.playlists;
+        let listed = wire::trash_server::Trash::list(service, self.caller.request(asked)).await?;
+        let Some(deleted) = listed.into_inner().playlists.pop() else { return Ok(false) };
+
+        if !self.entries(deleted.playlist.unwrap_or_default()).await? {
+            self.at.offset = offset + 1;
+            self.at.entry_offset = 0;
+        }
+        Ok(true)
+    }
+
     /// Returns whether the playlist has more.
     async fn entries(&mut self, list: wire::Playlist) -> Result<bool, Status> {
         let (offset, user) = (self.at.entry_offset, self.caller.name.clone());
@@ -88,7 +103,13 @@ impl Writer<'_> {
         }
         let playlist = list.row.unwrap_or_default().id;
         let asked = wire::ShowPlaylistRequest { playlist, offset, limit: LIMIT, user };
-        let page = self.services.playlists.show(self.caller.request(asked)).await?.into_inner();
+        let service = &*self.services.playlists;
+        let asked = self.caller.request(asked);
+        let page = match self.at.list {
+            List::DeletedPlaylists => wire::trash_server::Trash::show(service, asked).await?,
+            _ => service.show(asked).await?,
+        };
+        let page = page.into_inner();
         let count = self.write(page.entries, |entry| flattened(json!(entry), "song")).await?;
         self.at.entry_offset += count as u32;
         let has_more = self.at.entry_offset < page.total;

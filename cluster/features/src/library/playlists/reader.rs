@@ -75,12 +75,20 @@ impl Reader {
         asked: wire::ShowPlaylistRequest,
     ) -> Result<wire::PlaylistPage, ApiError> {
         let list = self.filled(&self.playlist(&asked.playlist)?);
+        Ok(self.page(&list, &asked))
+    }
+
+    pub(super) fn page(
+        &self,
+        list: &Playlist,
+        asked: &wire::ShowPlaylistRequest,
+    ) -> wire::PlaylistPage {
         let page = list.entries.starting_at(asked.offset as usize).take(page_size(asked.limit));
-        Ok(wire::PlaylistPage {
-            entries: page.map(|entry| self.entry(&list, entry)).collect(),
-            playlist: Some(self.describe_filled(&list)),
+        wire::PlaylistPage {
+            entries: page.map(|entry| self.entry(list, entry)).collect(),
+            playlist: Some(self.describe_filled(list)),
             total: list.entries.len() as u32,
-        })
+        }
     }
 
     pub(super) fn list(
@@ -107,7 +115,7 @@ impl Reader {
         self.describe_filled(&self.filled(list))
     }
 
-    fn describe_filled(&self, list: &Playlist) -> wire::Playlist {
+    pub(super) fn describe_filled(&self, list: &Playlist) -> wire::Playlist {
         let link =
             |user: &User| Link { id: user.to_string(), name: self.state.name_of(user).to_owned() };
         let role = match list.has_member(&self.user) {

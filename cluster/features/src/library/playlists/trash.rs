@@ -1,0 +1,123 @@
+//! Deleting a playlist, and the `Trash` service, which lists, restores and erases deleted ones.
+
+use jam_engine::error::api_error::ApiError;
+use jam_people::{Directory, Requester};
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::PlaylistId;
+use jam_proto::playlists::trash::{Deleted, KEEP_DAYS};
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1 as log;
+use jam_proto::wire::v1 as wire;
+use log::playlist_change::Kind;
+use tonic::{Request, Response};
+
+use super::edits::{Change, ForLog};
+use super::reader::{Reader, page_size, playlist_id};
+use super::{PlaylistService, Reply};
+
+/// A request to restore or to erase a deleted playlist.
+struct TrashChange {
+    asked: wire::TrashRequest,
+    kind: Kind,
+}
+
+impl Change for TrashChange {
+    fn sender(&self) -> (&str, &str) {
+        (&self.asked.user, &self.asked.request)
+    }
+
+    fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
+        let needed = FeatureLevel::TRASH;
+        let in_force = reader.state.level();
+        if in_force < needed {
+            let command = "keeping deleted playlists";
+            return Err(ApiError::LevelNeeded { command, needed, in_force });
+        }
+        let id = playlist_id(&self.asked.playlist)?;
+        Ok((id, self.kind))
+    }
+}
+
+impl PlaylistService {
+    pub(super) async fn delete_playlist(
+        &self,
+        request: Request<wire::DeletePlaylistRequest>,
+    ) -> Reply<wire::PlaylistEdit> {
+        let who = Requester::of(request.extensions());
+        let playlist = request.get_ref().playlist.clone();
+        let (answer, reader) = self.commit(who, Box::new(request.into_inner())).await?;
+
+        let mut edit = wire::PlaylistEdit { revision: answer.revision, ..Default::default() };
+        if let Ok(id) = playlist_id(&playlist) {
+            edit.restorable = reader.state.deleted_playlist_for(&reader.user, id).is_ok();
+            edit.weekly_times = count_weekly_times(&reader, id);
+        }
+        Ok(Response::new(edit))
+    }
+}
+
+#[tonic::async_trait]
+impl wire::trash_server::Trash for PlaylistService {
+    async fn list(&self, request: Request<wire::ListTrashRequest>) -> Reply<wire::TrashListing> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let reader = Reader::new(self.changes.read().await, &self.smart, &who, &asked.user);
+        let people = self.changes.people.clone();
+        let listing = self.changes.compute(move || list_deleted(&reader, &people, &asked)).await?;
+        Ok(Response::new(listing))
+    }
+
+    async fn show(&self, request: Request<wire::ShowPlaylistRequest>) -> Reply<wire::PlaylistPage> {
+        self.read(request.get_ref().user.clone(), request, show_deleted).await
+    }
+
+    async fn restore(&self, request: Request<wire::TrashRequest>) -> Reply<wire::PlaylistEdit> {
+        let playlist = request.get_ref().playlist.clone();
+        let kind = Kind::Restore(log::RestorePlaylist {});
+        self.edit(playlist, request.map(|asked| TrashChange { asked, kind })).await
+    }
+
+    async fn erase(&self, request: Request<wire::TrashRequest>) -> Reply<wire::PlaylistEdit> {
+        let playlist = request.get_ref().playlist.clone();
+        let kind = Kind::Erase(log::ErasePlaylist {});
+        self.edit(playlist, request.map(|asked| TrashChange { asked, kind })).await
+    }
+}
+
+fn list_deleted(
+    reader: &Reader,
+    people: &Directory,
+    asked: &wire::ListTrashRequest,
+) -> wire::TrashListing {
+    let state = &reader.state;
+    let own: Vec<&Deleted> = state.playlists().trash().of(&reader.user).collect();
+
+    let page = own.iter().rev().skip(asked.offset as usize).take(page_size(asked.limit));
+    let playlists = page.map(|deleted| wire::DeletedPlaylist {
+        playlist: Some(reader.describe_filled(&deleted.list)),
+        deleted_unix: deleted.list.changed_unix,
+        expires_unix: people.to_unix(state, deleted.expires_at()),
+    });
+    wire::TrashListing {
+        playlists: playlists.collect(),
+        total: own.len() as u32,
+        keep_days: if state.level() < FeatureLevel::TRASH { 0 } else { KEEP_DAYS },
+    }
+}
+
+fn show_deleted(
+    reader: &Reader,
+    asked: wire::ShowPlaylistRequest,
+) -> Result<wire::PlaylistPage, ApiError> {
+    let list = reader.state.deleted_playlist_for(&reader.user, playlist_id(&asked.playlist)?)?;
+    Ok(reader.page(list, &asked))
+}
+
+/// The caller's weekly times that are on and start this playlist.
+fn count_weekly_times(reader: &Reader, id: PlaylistId) -> u32 {
+    let caller = reader.user.to_string();
+    let playlist = id.to_string();
+    let all = reader.state.schedules().flat_map(|(_, schedule)| &schedule.times);
+    let own = all.filter(|stored| stored.by == caller).filter_map(|stored| stored.time.as_ref());
+    own.filter(|time| !time.off && time.list == playlist).count() as u32
+}
