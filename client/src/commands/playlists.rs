@@ -10,6 +10,7 @@ mod rules;
 mod service;
 mod show;
 mod smart;
+mod trash;
 
 use jam_proto::wire::v1::ChangePlaylistRequest;
 
@@ -85,5 +86,8 @@ async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
             service.export(&which.into(), &prefix.unwrap_or_default()).await
         }
         PlaylistVerb::Delete(which) => service.delete(&which.into()).await,
+        PlaylistVerb::Deleted(page) => service.print_deleted(page).await,
+        PlaylistVerb::Restore(which) => service.restore(&which.into()).await,
+        PlaylistVerb::Erase(which) => service.erase(&which.into()).await,
     }
 }

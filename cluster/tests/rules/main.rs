@@ -52,6 +52,7 @@ mod live;
 mod long_lists;
 mod members;
 mod pages;
+mod playlists;
 mod plays;
 mod polling;
 mod presence;

@@ -8,6 +8,8 @@ use super::RoomArg;
 
 pub(crate) const LIKED_TYPES: [&str; 5] = ["song", "album", "artist", "playlist", "person"];
 
+const DELETED_HELP: &str = "The deleted playlist: its id, its link or its whole name";
+
 const SMART_HELP: &str = "\
 Examples:
   jam playlist smart Jazz \"genre is jazz\" \"year under 1970\"
@@ -234,12 +236,25 @@ pub(crate) enum PlaylistVerb {
         #[arg(long, value_name = "DIR")]
         prefix: Option<PathBuf>,
     },
-    /// Delete a playlist permanently
+    /// Delete a playlist, which its owner can restore for 30 days
     #[command(
         after_help = "Example:\n  jam playlist delete \"Road trip\"\n\njam does not ask for confirmation."
     )]
     #[command(mut_arg("playlist", |arg| arg.help("The playlist: its id, its link or its whole name")))]
     Delete(Words),
+    /// List your deleted playlists, newest first
+    #[command(after_help = "Example:\n  jam playlist deleted")]
+    Deleted(Page),
+    /// Bring a deleted playlist back, as a private one
+    #[command(after_help = "Example:\n  jam playlist restore \"Road trip\"")]
+    #[command(mut_arg("playlist", |arg| arg.help(DELETED_HELP)))]
+    Restore(Words),
+    /// Erase a deleted playlist permanently
+    #[command(
+        after_help = "Example:\n  jam playlist erase \"Road trip\"\n\njam does not ask for confirmation."
+    )]
+    #[command(mut_arg("playlist", |arg| arg.help(DELETED_HELP)))]
+    Erase(Words),
 }
 
 #[derive(Args, Debug)]
@@ -370,9 +385,10 @@ impl CollectionVerb {
     }
 
     pub fn changes_something(&self) -> bool {
-        use PlaylistVerb::{Export, List, Show};
+        use PlaylistVerb::{Deleted, Export, List, Show};
         match self {
-            Self::Likes { .. } | Self::Playlist(List { .. } | Show { .. } | Export { .. }) => false,
+            Self::Likes { .. }
+            | Self::Playlist(List { .. } | Show { .. } | Export { .. } | Deleted(_)) => false,
             Self::Import(args) => !args.dry_run,
             Self::Follow(args) => !args.name.is_empty(),
             _ => true,

@@ -176,20 +176,6 @@ impl Service<'_> {
         Ok(())
     }
 
-    pub(super) async fn delete(&mut self, which: &Which) -> Result<(), Failure> {
-        let (list, (request, user)) = (self.find_exactly(which).await?, self.sender());
-        let asked = wire::DeletePlaylistRequest { playlist: row_of(&list).id, request, user };
-        self.send(async |mut node| node.delete(asked.clone()).await).await?;
-        self.output.show(
-            || playlist_json(&list),
-            || format!("deleted {}", text::clean(&row_of(&list).title)),
-        );
-        if row_of(&list).songs > 0 {
-            self.output.remark("a room that plays from it stops doing so after the current song");
-        }
-        Ok(())
-    }
-
     pub(super) async fn play(&mut self, args: &PlayListArgs) -> Result<(), Failure> {
         let named = match args.words.last() {
             Some(word) => Target::find_if_room(self.options, word, args.words.len() == 1).await?,

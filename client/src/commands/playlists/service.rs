@@ -15,7 +15,7 @@ use crate::print::output::Output;
 /// The longest ids fit into one request so many times.
 const IDS_MAX: usize = 800;
 /// The tags of each row may have 16 KiB.
-const PAGE_BYTES_MAX: usize = 32 << 20;
+pub(super) const PAGE_BYTES_MAX: usize = 32 << 20;
 /// How often a long playlist is read again because it changed between two pages.
 const READS_MAX: usize = 10;
 
@@ -219,7 +219,7 @@ fn client(node: &NodeClient) -> Client {
 }
 
 /// `fetch` gets an offset and a limit, at least once.
-async fn pages<T>(
+pub(super) async fn pages<T>(
     page: Page,
     mut fetch: impl AsyncFnMut(u32, u32) -> Result<Vec<T>, Failure>,
 ) -> Result<Vec<T>, Failure> {

@@ -246,7 +246,7 @@ fn flattened(mut outer: Value, inner: &str) -> Value {
     outer
 }
 
-fn print_table<T>(
+pub(super) fn print_table<T>(
     output: Output,
     all: &[T],
     json: fn(&T) -> Value,

@@ -1,0 +1,138 @@
+//! Deleting a playlist, and listing, restoring and erasing deleted ones.
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::playlists::trash::KEEP_DAYS;
+use jam_proto::wire::v1::trash_client::TrashClient;
+use jam_proto::wire::v1::{self as wire, DeletedPlaylist, Playlist, Row};
+use serde_json::Value;
+
+use super::names::{id_in, is_named, only};
+use super::service::{PAGE_BYTES_MAX, Service, pages, row_of};
+use super::show::{playlist_json, print_table, summary};
+use crate::cli::{Page, Which};
+use crate::commands::once;
+use crate::error::Failure;
+use crate::net::connection::{NodeClient, Signed};
+use crate::print::{dates, rows, text};
+
+impl Service<'_> {
+    pub(super) async fn delete(&mut self, which: &Which) -> Result<(), Failure> {
+        let list = self.find_exactly(which).await?;
+        let row = row_of(&list);
+        let (request, user) = self.sender();
+        let asked = wire::DeletePlaylistRequest { playlist: row.id.clone(), request, user };
+        let edit = self.send(async |mut node| node.delete(asked.clone()).await).await?;
+
+        let mut object = playlist_json(&list);
+        object["restorable"] = edit.restorable.into();
+        object["weekly_times"] = edit.weekly_times.into();
+        self.output.show(|| object, || format!("deleted {}", text::clean(&row.title)));
+        if row.songs > 0 {
+            self.output.remark("a room that plays from it stops doing so after the current song");
+        }
+        if edit.weekly_times > 0 {
+            let times = text::count(edit.weekly_times as usize, "weekly time");
+            self.output.warn(&format!("it was the music of {times}; see `jam schedule`"));
+        }
+        if edit.restorable {
+            let id = text::clean(&row.id);
+            self.output.remark(&format!(
+                "`jam playlist restore {id}` brings it back within {KEEP_DAYS} days"
+            ));
+        }
+        Ok(())
+    }
+
+    pub(super) async fn print_deleted(&mut self, page: Page) -> Result<(), Failure> {
+        let all = self.deleted(page).await?;
+        print_table(self.output, &all, deleted_json, deleted_cells, "no deleted playlists");
+        Ok(())
+    }
+
+    pub(super) async fn restore(&mut self, which: &Which) -> Result<(), Failure> {
+        let deleted = self.find_deleted(which).await?;
+        let asked = self.trash_request(&deleted);
+        let call = async |node: NodeClient| client(&node).restore(asked.clone()).await;
+        let edit = once::send(self.options, &mut self.catalog.cluster, "the change", call).await?;
+
+        let list = edit.playlist.unwrap_or(deleted);
+        self.output.show(|| playlist_json(&list), || format!("restored {}", summary(&list)));
+        Ok(())
+    }
+
+    pub(super) async fn erase(&mut self, which: &Which) -> Result<(), Failure> {
+        let list = self.find_deleted(which).await?;
+        let asked = self.trash_request(&list);
+        let call = async |node: NodeClient| client(&node).erase(asked.clone()).await;
+        once::send(self.options, &mut self.catalog.cluster, "the change", call).await?;
+
+        let name = text::clean(&row_of(&list).title);
+        self.output.show(|| playlist_json(&list), || format!("erased {name}"));
+        Ok(())
+    }
+
+    fn trash_request(&mut self, list: &Playlist) -> wire::TrashRequest {
+        let (request, user) = self.sender();
+        wire::TrashRequest { playlist: row_of(list).id, request, user }
+    }
+
+    /// By its id, its link or its whole name.
+    async fn find_deleted(&mut self, which: &Which) -> Result<Playlist, Failure> {
+        let typed = id_in(&which.playlist).unwrap_or(&which.playlist);
+        let mut found = self.deleted(Page::default()).await?;
+        found.retain(|deleted| is_named(&deleted_row(deleted), typed));
+        if found.is_empty() {
+            let message = format!(
+                "you have no deleted playlist '{typed}'; `jam playlist deleted` lists their ids and whole names"
+            );
+            return Err(Failure::refused(ErrorCode::ItemUnknown, text::clean(&message)));
+        }
+
+        let deleted = only(found, typed, |deleted| {
+            let date = dates::minute(deleted.deleted_unix);
+            format!("{} (deleted {date})", deleted_row(deleted).id)
+        })?;
+        Ok(deleted.playlist.unwrap_or_default())
+    }
+
+    async fn deleted(&mut self, page: Page) -> Result<Vec<DeletedPlaylist>, Failure> {
+        pages(page, async |offset, limit| {
+            let asked = wire::ListTrashRequest { offset, limit, user: self.user.clone() };
+            let cluster = &mut self.catalog.cluster;
+            cluster.extend(self.options.deadline);
+            let listing = cluster
+                .ask("the lookup", async |node, _| client(&node).list(asked.clone()).await)
+                .await?;
+            Ok(listing.playlists)
+        })
+        .await
+    }
+}
+
+fn client(node: &NodeClient) -> TrashClient<Signed> {
+    node.service(TrashClient::new).max_decoding_message_size(PAGE_BYTES_MAX)
+}
+
+fn deleted_row(deleted: &DeletedPlaylist) -> Row {
+    deleted.playlist.as_ref().map(row_of).unwrap_or_default()
+}
+
+fn deleted_json(deleted: &DeletedPlaylist) -> Value {
+    let mut object = playlist_json(&deleted.playlist.clone().unwrap_or_default());
+    object["deleted_unix"] = deleted.deleted_unix.into();
+    object["expires_unix"] = deleted.expires_unix.into();
+    object
+}
+
+fn deleted_cells(deleted: &DeletedPlaylist) -> Vec<String> {
+    let row = deleted_row(deleted);
+    let is_smart = deleted.playlist.as_ref().is_some_and(|list| list.smart);
+    let contents = if is_smart { "smart".to_owned() } else { rows::detail(&row) };
+    vec![
+        row.id,
+        row.title,
+        contents,
+        format!("deleted {}", dates::day(deleted.deleted_unix)),
+        format!("kept until {}", dates::day(deleted.expires_unix)),
+    ]
+}

@@ -1,0 +1,54 @@
+//! Deleting, restoring and naming playlists with `jam`.
+
+use serde_json::json;
+
+use crate::jam::text;
+use crate::stage::Stage;
+
+#[tokio::test(start_paused = true)]
+async fn a_deleted_playlist_is_listed_exported_restored_and_erased() {
+    let stage = Stage::start(&[]).await;
+    let [ann, bob] = ["ann", "bob"].map(|name| stage.person(name));
+    let id = text(&ann.row("playlist create 'Road trip' zebra").await, "id").to_owned();
+    ann.all(&["playlist share road public --editor bob"]).await;
+
+    let advice = format!("`jam playlist restore {id}` brings it back within 30 days");
+    ann.expect_shown("playlist delete Road trip", &advice).await;
+    assert!(ann.rows("playlist list --public").await.is_empty());
+    assert_eq!(ann.refusal(&format!("playlist show {id}")).await.0, "item_unknown");
+    assert!(bob.rows("playlist deleted").await.is_empty());
+    assert_eq!(bob.refusal(&format!("playlist restore {id}")).await.0, "item_unknown");
+
+    let listed = ann.row("playlist deleted").await;
+    let unix = |field: &str| listed[field].as_i64().expect(field);
+    let kept_secs = unix("expires_unix") - unix("deleted_unix");
+    assert!((kept_secs - 30 * 24 * 3600).abs() < 60, "{listed}");
+    let export = ann.row("me export").await;
+    assert_eq!(export["playlists"], json!([]));
+    assert_eq!(export["deleted_playlists"][0]["entries"][0]["title"], "Zebra");
+
+    let restored = ann.row("playlist restore road trip").await;
+    assert_eq!(text(&restored, "id"), id);
+    assert_eq!(restored["visibility"], "private");
+    assert_eq!(restored["editors"], json!([]));
+    assert_eq!(ann.column("title", "playlist show road").await, ["Zebra"]);
+
+    assert_eq!(ann.refusal("playlist erase Road trip").await.0, "item_unknown");
+    assert_eq!(ann.row("playlist delete Road trip").await["restorable"], true);
+    assert_eq!(ann.refusal("playlist erase road").await.0, "item_unknown");
+    ann.all(&["playlist erase Road trip"]).await;
+    assert!(ann.rows("playlist deleted").await.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_smart_playlist_returns_with_its_rules_and_its_weekly_time() {
+    let stage = Stage::start(&[]).await;
+    let ann = stage.person("ann");
+    ann.all(&["create Kitchen", "playlist smart Stripes 'title is zebra'"]).await;
+    ann.all(&["schedule start 7:00 Stripes --zone UTC"]).await;
+
+    assert_eq!(ann.row("playlist delete Stripes").await["weekly_times"], 1);
+    ann.all(&["playlist restore Stripes"]).await;
+    assert_eq!(ann.column("title", "playlist show Stripes").await, ["Zebra"]);
+    ann.expect_shown("playlist delete Stripes", "it was the music of 1 weekly time").await;
+}
