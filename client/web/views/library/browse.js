@@ -13,6 +13,7 @@ import { arrangePlaylists } from './arrangement.js';
 import { loadRows } from './bulk.js';
 import { newPlaylist } from './collect.js';
 import { newSmartPlaylist } from './rule-editor.js';
+import { recentlyDeleted } from './trash.js';
 
 /** @import {Row, Source} from '../../types.js' */
 
@@ -86,6 +87,7 @@ export async function browseView(context) {
       h('div', 'actions', button('New smart playlist', newSmartPlaylist, { glyph: 'filter', id: 'create-smart' })),
     scanNotice(context.signal, list.total === 0),
     list.element,
+    type === 'playlist' && recentlyDeleted(),
   );
 }
 

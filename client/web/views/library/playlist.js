@@ -1,6 +1,6 @@
 // A playlist, or the liked songs. Other people's edits show live.
 
-import { go, reload } from '../../state/address.js';
+import { reload } from '../../state/address.js';
 import { changed, events, isGuest, rpc } from '../../state/app.js';
 import { h, iconButton, link, live } from '../../ui/dom.js';
 import { grip } from '../../ui/drag.js';
@@ -18,6 +18,7 @@ import { likeButton, setLikes } from './likes.js';
 import { openMenu, pathOf } from './rows.js';
 import { editRules } from './rule-editor.js';
 import { removers } from './selection.js';
+import { deletePlaylist } from './trash.js';
 
 /** @import {ListedRow, Playlist} from '../../types.js' */
 
@@ -178,17 +179,11 @@ function head(playlist, songs) {
     }
     showLink(row.title, pathOf(row), 'For people on this server.');
   };
-  const erase = async () => {
-    if (!(await confirm(`Delete ${row.title}?`, 'This cannot be undone.', 'Delete'))) return;
-    await rpc('Playlists/Delete', { playlist: row.id });
-    events.dispatchEvent(new Event('playlists'));
-    go('/library/playlists', { replace: true });
-  };
   const more = (/** @type {MouseEvent} */ event) =>
     openMenu(event, row, {
       items: [
         (isOwn || visibility !== 'private') && ['share', 'Share', share],
-        isOwn && ['close', 'Delete', erase],
+        isOwn && ['close', 'Delete', () => deletePlaylist(playlist)],
         role === 'editor' && ['leave', 'Stop editing', () => stopEditing(row)],
       ],
     });

@@ -1,0 +1,76 @@
+// Deleting a playlist, and the list of deleted ones.
+
+import { go, reload } from '../../state/address.js';
+import { events, rpc } from '../../state/app.js';
+import { button, fill, h, lines, section } from '../../ui/dom.js';
+import { counted, dateTime } from '../../ui/format.js';
+import { attempt, confirm, toast } from '../../ui/overlays.js';
+
+/** @import {DeletedPlaylist, Playlist, Row} from '../../wire.js' */
+
+const PAGE_ROWS = 20;
+
+/** Null if no node answers, or one of an earlier release does. @param {number} offset @param {number} limit */
+const listDeleted = (offset, limit) => rpc('Trash/List', { offset, limit }).catch(() => null);
+
+/** @param {Pick<Playlist, 'row' | 'visibility' | 'editors'>} playlist */
+export async function deletePlaylist({ row, visibility, editors }) {
+  const days = (await listDeleted(0, 1))?.keep_days;
+  const isShared = visibility !== 'private' || editors.length > 0;
+  const loss = isShared ? ' It then returns private, without its editors and followers.' : '';
+  const about = days ? `You can restore it for ${days} days.${loss}` : 'This cannot be undone.';
+  if (!(await confirm(`Delete ${row.title}?`, about, 'Delete'))) return;
+
+  const { restorable, weekly_times: times } = await rpc('Playlists/Delete', { playlist: row.id });
+  events.dispatchEvent(new Event('playlists'));
+  go('/library/playlists', { replace: true });
+
+  const warning = times > 0 ? `. It was the music of ${counted(times, 'weekly time')}.` : '';
+  const undo = () => restore(row).then(() => go(`/playlist/${row.id}`));
+  toast(`Deleted ${row.title}${warning}`, restorable && undo);
+}
+
+/** It stays empty unless there are deleted playlists. */
+export function recentlyDeleted() {
+  const parent = h('div', 'contents');
+  const rows = h('ul', { id: 'deleted-playlists' });
+  const more = button('Show more', () => load(), { id: 'more-deleted' });
+  const load = async () => {
+    const offset = rows.children.length;
+    const page = await listDeleted(offset, PAGE_ROWS);
+    // A second click may have loaded this page already.
+    if (!page?.total || rows.children.length !== offset) return;
+    rows.append(...page.playlists.map(deletedRow));
+    fill(parent, section('Recently deleted', rows.children.length < page.total && more, rows));
+  };
+  load();
+  return parent;
+}
+
+/** @param {DeletedPlaylist} deleted */
+function deletedRow({ playlist: { row, smart }, expires_unix: expires }) {
+  const bringBack = async () => {
+    await restore(row);
+    reload();
+  };
+  const erase = async () => {
+    if (!(await confirm(`Erase ${row.title}?`, 'This cannot be undone.', 'Erase'))) return;
+    await rpc('Trash/Erase', { playlist: row.id });
+    toast(`Erased ${row.title}`);
+    reload();
+  };
+  return h(
+    'li',
+    'row',
+    lines(row.title, smart ? 'Smart playlist' : counted(row.songs, 'song'), `Kept until ${dateTime(expires)}`),
+    button('Restore', () => attempt(bringBack), { ariaLabel: `Restore ${row.title}` }),
+    button('Erase', () => attempt(erase), { ariaLabel: `Erase ${row.title}` }),
+  );
+}
+
+/** @param {Row} row */
+async function restore({ id, title }) {
+  await rpc('Trash/Restore', { playlist: id });
+  events.dispatchEvent(new Event('playlists'));
+  toast(`Restored ${title} as a private playlist`);
+}
