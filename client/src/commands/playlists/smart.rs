@@ -7,10 +7,11 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{Playlist, SaveSmartPlaylistRequest, SmartRule, SmartRules};
 
 use super::import::{name_for, read_file};
+use super::names::is_id_or_link;
 use super::rules;
 use super::service::{Service, row_of};
 use super::show::{playlist_json, summary};
-use crate::cli::{ImportArgs, Page, SmartArgs};
+use crate::cli::{ImportArgs, Page, SmartArgs, Which};
 use crate::error::Failure;
 use crate::print::text;
 
@@ -18,7 +19,12 @@ impl Service<'_> {
     pub(super) async fn define_smart(&mut self, args: SmartArgs) -> Result<(), Failure> {
         let typed =
             args.rules.iter().map(|rule| rules::parse(rule)).collect::<Result<Vec<_>, _>>()?;
-        let earlier = self.own_smart(&args.name).await?;
+        // An id never names a new playlist. The node decides whether the caller may change it.
+        let earlier = if is_id_or_link(&args.name) {
+            Some(self.find(&Which { playlist: args.name.trim().to_owned() }).await?)
+        } else {
+            self.own_smart(&args.name).await?
+        };
         let mut all = earlier.as_ref().and_then(|list| list.rules.clone()).unwrap_or_default();
         if !typed.is_empty() {
             all.rules = typed;
@@ -67,14 +73,11 @@ impl Service<'_> {
         self.save_smart(earlier, asked).await
     }
 
-    /// By its whole name or its id. Warns if a new one would share its name with another playlist.
+    /// By its whole name. Warns if a new one would share its name with another playlist.
     async fn own_smart(&mut self, name: &str) -> Result<Option<Playlist>, Failure> {
         let wanted = name.trim().to_lowercase();
         let mut lists = self.playlists(false, "", Page::default()).await?;
-        lists.retain(|list| {
-            let row = row_of(list);
-            row.title.to_lowercase() == wanted || row.id == wanted
-        });
+        lists.retain(|list| row_of(list).title.to_lowercase() == wanted);
         if !lists.is_empty() && lists.iter().all(|list| list.rules.is_none()) {
             self.output.warn(&format!(
                 "'{}' is not a smart playlist of yours, so it stays, and this makes a second playlist of that name; `jam playlist rename ID NAME` renames one",
