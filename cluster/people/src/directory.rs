@@ -202,9 +202,17 @@ impl Directory {
         let person = self.group.read(|shard| shard.people().named(folded).cloned());
         let hashed = person.as_ref().map(|person| person.password.clone()).unwrap_or_default();
         let is_right = self.passwords.verify(password, hashed).await?;
-        let person = person.filter(|_| is_right).ok_or(Denial::WrongPassword)?;
-        attempt.was_right();
-        Ok(person)
+
+        match person {
+            Some(person) if is_right => {
+                attempt.was_right();
+                Ok(person)
+            }
+            _ => {
+                attempt.was_wrong();
+                Err(Denial::WrongPassword.into())
+            }
+        }
     }
 
     /// Returns when this node has applied all that was acknowledged anywhere.

@@ -88,7 +88,7 @@ impl Default for Limits {
             own_walks: Limit::new("renames and exports by you", count("walks"), 6, 60_000),
             guesses: Limit::new("logins under this name", count("name"), 30, 2000),
             failures: Mutex::new(LruCache::new(FAILURES_KEPT)),
-            guessers: Limit::new("wrong passwords at this node", count("guessers"), 20, 500),
+            guessers: Limit::new("failed logins at this node", count("guessers"), 20, 500),
             wrong: Mutex::new(LruCache::new(FAILURES_KEPT)),
             limited,
         }
@@ -117,7 +117,8 @@ impl Limits {
         if self.is_guessing(from) { self.guessers.take(()) } else { Ok(()) }
     }
 
-    /// A password is about to be checked. It counts as wrong until [`Attempt::was_right`], so tries at the same time gain nothing.
+    /// A password is about to be checked. It counts as wrong until its [`Attempt`] ends, so tries
+    /// at the same time gain nothing.
     pub fn try_password(&self, folded: &str, from: Address) -> Result<Attempt<'_>, ApiError> {
         let (name, now) = (blake3::hash(folded.as_bytes()), Instant::now());
         let mut failures = lock(&self.failures);
@@ -127,11 +128,14 @@ impl Limits {
             return Err(limited("wrong passwords", *next - now));
         }
         self.guesses.take(name)?;
+
+        let mut backoff_end = None;
         if let Some(doublings) = count.checked_sub(FREE_FAILURES) {
             *next = now + Duration::from_secs(1 << doublings.min(16)).min(WAIT_MAX);
+            backoff_end = Some(*next);
         }
         *count = count.saturating_add(1);
-        Ok(Attempt { limits: self, name, from, is_right: false })
+        Ok(Attempt { limits: self, name, from, backoff_end, verdict: Verdict::Unchecked })
     }
 
     /// Forgets those who have not asked for a while.
@@ -159,27 +163,59 @@ impl Limits {
     }
 }
 
-/// One check of a password. It fails unless [`Self::was_right`] ends it, and its address then counts as guessing.
-/// A caller who hangs up fails, too, because it has taken a place in the line.
+/// One check of a password. Unless [`Self::was_right`] ends it, its address counts as guessing.
+/// That includes a caller who hangs up, because it has taken a place in the line.
 pub struct Attempt<'a> {
     limits: &'a Limits,
     name: blake3::Hash,
     from: Address,
-    is_right: bool,
+    /// The end of the wait that this attempt has imposed on the next one.
+    backoff_end: Option<Instant>,
+    verdict: Verdict,
+}
+
+#[derive(Clone, Copy)]
+enum Verdict {
+    Unchecked,
+    Right,
+    Wrong,
 }
 
 impl Attempt<'_> {
     pub fn was_right(mut self) {
-        self.is_right = true;
+        self.verdict = Verdict::Right;
+    }
+
+    pub fn was_wrong(mut self) {
+        self.verdict = Verdict::Wrong;
+    }
+
+    /// A caller who gets no verdict learns nothing about the password, so it has made no guess.
+    fn refund(&self) {
+        let mut failures = lock(&self.limits.failures);
+        let Some((count, next)) = failures.get_mut(&(self.name, self.from)) else { return };
+        *count = count.saturating_sub(1);
+        if self.backoff_end == Some(*next) {
+            *next = Instant::now();
+        }
+    }
+
+    fn note_failure(&self) {
+        lock(&self.limits.wrong).put(self.from, Instant::now());
     }
 }
 
 impl Drop for Attempt<'_> {
     fn drop(&mut self) {
-        if self.is_right {
-            lock(&self.limits.failures).pop(&(self.name, self.from));
-        } else {
-            lock(&self.limits.wrong).put(self.from, Instant::now());
+        match self.verdict {
+            Verdict::Right => {
+                lock(&self.limits.failures).pop(&(self.name, self.from));
+            }
+            Verdict::Wrong => self.note_failure(),
+            Verdict::Unchecked => {
+                self.refund();
+                self.note_failure();
+            }
         }
     }
 }
@@ -245,6 +281,11 @@ mod tests {
         taken.err().map_or(0, |refusal| refusal.wait_ms().expect("it says when"))
     }
 
+    /// Tries a wrong password. Returns the wait if it was refused unchecked, and otherwise 0.
+    fn guess(limits: &Limits, last: u8) -> u64 {
+        wait_ms(limits.try_password("ann", from(last)).map(Attempt::was_wrong))
+    }
+
     #[tokio::test(start_paused = true)]
     async fn guests_count_against_their_link_before_their_address() {
         let (limits, link) = (Limits::default(), Some(InviteId([1; 16])));
@@ -278,15 +319,36 @@ mod tests {
     async fn wrong_passwords_slow_down_their_own_address() {
         let (limits, mut waits) = (Limits::default(), Vec::new());
         for _ in 0..9 {
-            let wait = wait_ms(limits.try_password("ann", from(1)));
+            let wait = guess(&limits, 1);
             advance(Duration::from_millis(wait)).await;
             waits.push(wait);
         }
         assert_eq!(waits, [0, 0, 0, 0, 1000, 0, 2000, 0, 4000]);
-        assert_eq!([1, 2].map(|last| wait_ms(limits.try_password("ann", from(last)))), [0, 0]);
+        assert_eq!([1, 2].map(|last| guess(&limits, last)), [0, 0]);
         advance(WAIT_MAX).await;
         limits.try_password("ann", from(1)).expect("it has waited").was_right();
-        assert_eq!(wait_ms(limits.try_password("ann", from(1))), 0);
+        assert_eq!(guess(&limits, 1), 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_password_that_was_never_checked_is_not_wrong() {
+        let limits = Limits::default();
+        let hang_up = || wait_ms(limits.try_password("ann", from(1)));
+        for _ in 0..=FREE_FAILURES {
+            assert_eq!([hang_up(), hang_up(), hang_up()], [0, 0, 0]);
+            assert_eq!(guess(&limits, 1), 0);
+        }
+
+        assert_eq!([hang_up(), guess(&limits, 1)], [1000, 1000], "it ends no wait");
+        advance(Duration::from_secs(1)).await;
+        assert_eq!([hang_up(), guess(&limits, 1), guess(&limits, 1)], [0, 0, 2000]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn passwords_that_are_tried_at_once_count_before_their_verdicts() {
+        let limits = Limits::default();
+        let attempts = [(); 5].map(|()| limits.try_password("ann", from(1)));
+        assert_eq!(attempts.map(wait_ms), [0, 0, 0, 0, 1000]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -12,7 +12,8 @@ use super::node_client::{Dialer, NodeClient};
 use crate::error::Failure;
 use crate::error::call_error::{CallError, USE_HTTPS, is_not_http2};
 
-/// A password may wait for others to be checked.
+/// A password may wait for others to be checked. Each timeout doubles this, because an overloaded
+/// node starts over with every attempt, and would never finish one.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Asks the servers in turn, until one answers or `patience` has passed. `op` must have the same effect when it is repeated.
@@ -25,12 +26,13 @@ pub async fn ask_as_stranger<T>(
     let deadline = Instant::now() + patience;
     let (mut backoff, mut maybe_applied) = (Backoff::default(), false);
     let mut not_http2 = 0;
+    let mut attempt_timeout = ATTEMPT_TIMEOUT;
     let unknown = |last| Failure::Unknown { what: "the login".to_owned(), last };
     loop {
         let dialling: Vec<_> = servers.iter().map(|server| dialer.dial(server)).collect();
         let error = match first_success(dialling).await {
             Ok(door) => {
-                match timeout_at(deadline.min(Instant::now() + ATTEMPT_TIMEOUT), op(door)).await {
+                match timeout_at(deadline.min(Instant::now() + attempt_timeout), op(door)).await {
                     Ok(Ok(reply)) => return Ok(reply.into_inner()),
                     Ok(Err(status)) if is_not_http2(&status) => {
                         not_http2 += 1;
@@ -43,7 +45,10 @@ pub async fn ask_as_stranger<T>(
                         CallError::new(ErrorCode::Unreachable, USE_HTTPS)
                     }
                     Ok(Err(status)) => CallError::of(&status),
-                    Err(_) => CallError::new(ErrorCode::Unknown, "the node did not answer in time"),
+                    Err(_) => {
+                        attempt_timeout *= 2;
+                        CallError::new(ErrorCode::Unknown, "the node did not answer in time")
+                    }
                 }
             }
             Err(tried) if !maybe_applied => {
@@ -111,6 +116,19 @@ mod tests {
             Err(busy)
         };
         let asked = ask_as_stranger(&dialer, servers.into(), Duration::from_secs(10), log_in).await;
+        assert!(asked.is_ok(), "{asked:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_overloaded_node_gets_more_time_with_each_attempt() {
+        let net = Arc::new(Dialled::default());
+        let dialer = Dialer::new(World { net, ..World::real() }, Bearer::default());
+        let servers = vec![Address::parse("slow:1").expect("an address")];
+        let log_in = async |_| {
+            sleep(ATTEMPT_TIMEOUT + Duration::from_secs(2)).await;
+            Ok(Response::new(()))
+        };
+        let asked = ask_as_stranger(&dialer, servers, Duration::from_secs(20), log_in).await;
         assert!(asked.is_ok(), "{asked:?}");
     }
 }
