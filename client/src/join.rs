@@ -15,6 +15,7 @@ mod notices;
 mod offline;
 mod order;
 mod outage;
+mod outputs;
 pub(crate) mod pinned;
 mod plain;
 mod presence;
@@ -30,11 +31,10 @@ use futures_util::future::OptionFuture;
 use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, TrackId};
-use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use crate::audio::{self, Channel, OutputSpec, PlayerConfig, Trims};
+use crate::audio::{Channel, OutputSpec, PlayerConfig, Trims};
 use crate::cli::target::Target;
 use crate::cli::{JoinArgs, Options, cache_size};
 use crate::error::Failure;
@@ -45,7 +45,6 @@ use crate::listener::{Listener, ListenerConfig};
 use crate::net::connection::ClusterConnection;
 use crate::offline::source::Downloaded;
 use crate::print::output::Output;
-use crate::print::text;
 use crate::songs::disk::{CacheLimit, DiskCache};
 use crate::surroundings::is_simulated;
 pub use controls::{Commands, Edit, Pressed, Seen, Submit};
@@ -56,32 +55,13 @@ use listening::Listening;
 use memory::DeviceMemory;
 pub(crate) use notices::{event_json, event_text};
 use offline::OfflinePlayer;
+pub use outputs::outputs;
 use plain::Plain;
 use signals::EndSignals;
 use tui::Tui;
 
 /// Under this name `jam host` remembers its volume. No speaker's name has a control character.
 const HOST: &str = "\0host";
-
-/// Lists the devices that `--output` takes.
-pub fn outputs(options: &Options, host: Option<&str>, output: Output) -> Result<(), Failure> {
-    let trims = options.trims()?;
-    let found = audio::list_outputs(host)
-        .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
-    if found.is_empty() {
-        output.remark("no audio device was found; `jam join --output virtual` plays without one");
-    }
-    for device in found {
-        let default = if device.default { "  (default)" } else { "" };
-        let trim_ms = trims.ms(&device.id);
-        let trim = trim_ms.map_or_else(String::new, |ms| format!("  {}", text::late(ms)));
-        output.show(
-            || json!({"id": device.id, "name": device.name, "default": device.default, "trim_ms": trim_ms}),
-            || format!("{}  {}{default}{trim}", text::pad(&device.id, 32), text::clean(&device.name)),
-        );
-    }
-    Ok(())
-}
 
 /// Listens until the time is over, or a key or a signal ends it. It begins in the room of `target` if there is one, and goes on in
 /// each room whose sound it is sent.
