@@ -88,6 +88,7 @@ pub(crate) async fn join_as(
         leave_at,
         has_moved,
         is_returning: false,
+        is_back_in_silence: false,
     };
     let mut departure = session.listen(target).await?;
     while let Some(Departure { cluster, from, to, volume, channel }) = departure {
@@ -96,13 +97,15 @@ pub(crate) async fn join_as(
         session.identity.start = if volunteers { Start::Remote } else { Start::Silent };
         session.has_moved = true;
         session.is_returning = false;
+        session.is_back_in_silence = false;
         let room = match to {
             Move::To(room) => room,
             Move::Ask => {
                 let next = Box::pin(session.stand_by(&cluster, volume, channel)).await?;
                 let Some(Assignment { room, row, .. }) = next else { break };
-                // The end of a loan asks it to sound beside the room's other speakers.
+                // The end of a loan asks it to sound beside the others, or leaves it silent.
                 session.is_returning = room == from && row.asked_also && !row.asked_room.is_empty();
+                session.is_back_in_silence = room == from && row.asked_room.is_empty();
                 room
             }
         };
@@ -157,6 +160,9 @@ struct Session<'a> {
     has_moved: bool,
     /// A loan has ended, so it takes neither the output nor the default room from the user's other players.
     is_returning: bool,
+    /// A loan has ended and left it silent. The default room stays, but a later hand-off gives it
+    /// the output.
+    is_back_in_silence: bool,
 }
 
 /// How a player has left a room, if it goes on.
@@ -179,7 +185,7 @@ impl Session<'_> {
             Some(target) => target,
             None => Target::find(options, args.room.word()).await?,
         };
-        if !self.is_returning {
+        if !self.is_returning && !self.is_back_in_silence {
             target.used(None);
         }
         let Identity { claims_output, is_host, .. } = self.identity;

@@ -58,6 +58,8 @@ pub(super) struct Device {
     /// Counts only without a speaker.
     volume: Volume,
     memory: DeviceMemory,
+    /// It began as it was remembered. Otherwise only the list knows its state.
+    is_restored: bool,
     /// What was last said: whether it sounds, and which others do.
     told: (bool, Vec<String>),
     /// When the last known takeover happened, or 0. `None` before the first list, whose takeover is no news.
@@ -108,6 +110,7 @@ impl Device {
             positions: has_output.then(PositionReporter::default),
             volume: Volume::new(memory.get().volume),
             memory,
+            is_restored: false,
             takeover_ms: None,
             was_displaced: false,
             lines: Vec::new(),
@@ -117,6 +120,7 @@ impl Device {
 
     /// Mutes a device that was muted. One that `stays_silent` says so, since nobody has asked for that in this run.
     pub fn restore(&mut self, listener: &Listener, stays_silent: bool) {
+        self.is_restored = true;
         self.told.0 |= stays_silent;
         if self.memory.get().is_muted {
             self.volume.is_muted = true;
@@ -163,10 +167,18 @@ impl Device {
         }
     }
 
+    /// Saves nothing while a speaker is between rooms, so that a loan leaves no trace.
     fn remember(&self) {
+        if let Some(speaker) = &self.speaker {
+            let is_arriving = !self.is_restored && speaker.list().revision == 0;
+            if is_arriving || speaker.left_at_ms().is_some() {
+                return;
+            }
+        }
+
         let own = (self.volume.percent, self.volume.is_muted);
         let (volume, is_muted) = self.speaker.as_ref().map_or(own, |it| it.level(it.id()));
-        let is_silent = self.speaker.as_ref().is_some_and(|it| !it.sounds());
+        let is_silent = self.speaker.as_ref().is_some_and(|it| !it.sounds() && !it.is_taking());
         self.memory.note(Remembered { volume, is_muted, is_silent, channel: self.channel() });
     }
 

@@ -99,6 +99,11 @@ impl Handoff {
     }
 
     pub fn level(&self, id: &str) -> Level {
+        // The list has the level for where it goes, which must not reach the room that it leaves.
+        if id == self.own.speaker && self.departed().is_some() {
+            return (self.own.volume.min(100) as u8, self.own.muted);
+        }
+
         let listed = self.list.speakers.iter().find(|speaker| speaker.id == id);
         let shared = self.list.house.iter().find(|speaker| speaker.id == id);
         let known =
@@ -251,6 +256,19 @@ mod tests {
         handoff.apply_list(wire::SpeakerList { speakers: vec![lent], ..Default::default() }, None);
         assert!(handoff.departed().is_some());
         assert_eq!(handoff.next(None), None);
+    }
+
+    #[test]
+    fn the_level_of_a_loan_does_not_reach_the_room_that_the_speaker_leaves() {
+        let mut handoff = Handoff::new(wire::AttachSpeakerRequest::default());
+        let house = "house-1".to_owned();
+        let own = wire::Speaker { house, volume: 30, muted: true, ..Default::default() };
+        let lent = wire::Speaker { volume: 100, muted: false, is_borrowed: true, ..own.clone() };
+        for row in [own, lent] {
+            let list = wire::SpeakerList { speakers: vec![row], ..Default::default() };
+            handoff.apply_list(list, None);
+            assert_eq!(handoff.level(""), (30, true));
+        }
     }
 
     #[test]
