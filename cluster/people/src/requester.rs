@@ -139,6 +139,25 @@ impl Requester {
         self.look(|person| person.uploads.contains(&track)) == Ok(Some(true))
     }
 
+    /// The room that a request names. A borrowed speaker names it by the alias of its loan.
+    pub fn room(&self, named: &str) -> Result<RoomCode, ApiError> {
+        let named = RoomCode::parse(named)?;
+        match self.login() {
+            Some((directory, _)) if self.speaker.is_some() => {
+                Ok(directory.group.read(|state| self.resolve(state, &named)))
+            }
+            _ => Ok(named),
+        }
+    }
+
+    /// The [room](Self::room) that a request names, if they may enter it.
+    pub async fn enter(&self, named: &str) -> Result<RoomCode, ApiError> {
+        let code = RoomCode::parse(named)?;
+        // A node that has to catch up learns of the alias only then.
+        self.require(&|state, _| self.check_entry(state, &self.resolve(state, &code))).await?;
+        self.room(named)
+    }
+
     /// A stream asks this again before each message.
     pub async fn expect_enter(&self, room: &RoomCode) -> Result<(), ApiError> {
         self.require(&|state, _| self.check_entry(state, room)).await
@@ -187,6 +206,11 @@ impl Requester {
 
     fn borrowed(&self) -> Option<(DeviceId, &str)> {
         self.speaker.as_deref().and_then(|run| Some((self.device()?, run)))
+    }
+
+    fn resolve(&self, state: &Shard, named: &RoomCode) -> RoomCode {
+        let lent = self.borrowed().and_then(|(device, run)| state.aliased_room(device, run, named));
+        lent.unwrap_or_else(|| named.clone())
     }
 
     fn check_entry(&self, state: &Shard, room: &RoomCode) -> Result<(), Denial> {

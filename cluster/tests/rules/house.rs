@@ -1,18 +1,24 @@
 //! What a node lets a borrowed speaker and its owner read.
 
+use std::fs;
 use std::time::Duration;
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Purpose;
+use jam_proto::rules::{Access, Setting};
 use jam_proto::speakers::Speakers;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::order_client::OrderClient;
 use jam_proto::wire::v1::rooms_client::RoomsClient;
 use jam_proto::wire::v1::speakers_client::SpeakersClient;
+use jam_proto::wire::v1::watch_message::Kind;
 use tokio::time::sleep;
 use tonic::Request;
 
+use crate::cluster::{Cluster, wait};
+use crate::jam::{Jam, text};
+use crate::music::song;
 use crate::site::{Site, settled};
 
 const RUN: &str = "0000000000000001";
@@ -68,4 +74,90 @@ async fn a_borrowed_speaker_reads_the_room_for_as_long_as_it_is_lent() {
     assert_eq!(read_room(&site, &bob, Some(RUN)).await, Ok(()));
     sleep(Duration::from_secs(30)).await;
     assert_eq!(read_room(&site, &bob, Some(RUN)).await, Err(ErrorCode::NotMember));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_borrowed_speaker_learns_nothing_that_admits_to_an_open_room_later() {
+    let site = Site::start(1, &[]).await;
+    let open = Command::Configure(Setting::Access(Access::Open));
+    assert_eq!(site.send(&site.operator, &site.room, open).await, Ok(()));
+    let bob = site.invite("Bob", Purpose::Account).await;
+    let speakers = |token: &str| SpeakersClient::new(site.at(1, token));
+    let attach =
+        wire::AttachSpeakerRequest { speaker: RUN.into(), is_house: true, ..Default::default() };
+    let list = settled(async || speakers(&bob).attach(attach.clone()).await).await;
+    let id = list.expect("it is listed").house[0].id.clone();
+    let share = wire::ShareSpeakerRequest {
+        speaker: id.clone(),
+        account: "OLGA".into(),
+        ..Default::default()
+    };
+    settled(async || speakers(&bob).share(share.clone()).await).await.expect("it is shared");
+    let room = site.room.to_string();
+    let send = wire::SendSoundRequest { speaker: id.clone(), room, ..Default::default() };
+    let sent = settled(async || speakers(&site.operator).send(send.clone()).await);
+    sent.await.expect("it is lent");
+
+    let heartbeat = wire::WatchSpeakersRequest { speaker: RUN.into(), revision: 0 };
+    let asked = settled(async || speakers(&bob).watch(heartbeat.clone()).await).await;
+    let take = wire::TakeSoundRequest { speaker: RUN.into(), take: 1, ..Default::default() };
+    let taken = settled(async || speakers(&bob).take(take.clone()).await).await;
+    let alias = taken.as_ref().expect("it sounds").room.clone();
+    let watch = async |speaker: Option<&str>| {
+        let watching = settled(async || {
+            let asked = wire::WatchRequest { room: alias.clone(), ..Default::default() };
+            RoomsClient::new(site.at(1, &bob)).watch(request_of(speaker, asked)).await
+        });
+        watching.await
+    };
+    let mut stream = watch(Some(RUN)).await.expect("it is admitted");
+    let hello = stream.message().await.expect("a greeting");
+    let message = stream.message().await.expect("the room");
+    let Some(Kind::Snapshot(snapshot)) = message.and_then(|it| it.kind) else {
+        panic!("the room does not follow the greeting");
+    };
+    assert_eq!(snapshot.name, "Kitchen");
+    assert_eq!(snapshot.code, alias);
+    let seen = format!("{asked:?} {taken:?} {hello:?} {snapshot:?}");
+    assert!(!seen.contains(site.room.as_str()), "{seen}");
+    assert_eq!(watch(None).await.map(drop), Err(ErrorCode::RoomUnknown));
+
+    let stop = wire::AdjustSpeakerRequest { speaker: id, stop: true, ..Default::default() };
+    let stopped = settled(async || speakers(&site.operator).adjust(stop.clone()).await);
+    stopped.await.expect("it is given back");
+    assert_eq!(watch(Some(RUN)).await.map(drop), Err(ErrorCode::NotMember));
+    assert_eq!(watch(None).await.map(drop), Err(ErrorCode::RoomUnknown));
+}
+
+#[tokio::test(flavor = "local", start_paused = true)]
+async fn a_speaker_plays_for_its_borrower_and_has_its_own_volume_after_a_crash() {
+    let cluster = Cluster::start(1, &["--renditions=none"]).await;
+    let [bob, carl] = ["bob", "carl"].map(|name| Jam::at(&cluster, &[1]).named(name));
+    bob.claim(&cluster).await;
+    let invite = bob.done("people invite").await;
+    let link = text(&invite, "link");
+    carl.done(&format!("register carl --password-file ~/password --invite {link}")).await;
+    let listen = "--json listen --headless --device kitchen --output virtual";
+    let volume = async || {
+        wait("the speaker", async || {
+            let row = bob.lines("speakers").await.pop()?;
+            if row["house"]["user"] == "bob" { row["volume"].as_u64() } else { None }
+        })
+        .await
+    };
+    let speaker = bob.spawn(&format!("{listen} --volume 30"));
+    assert_eq!(volume().await, 30);
+
+    bob.done("speakers share kitchen carl").await;
+    fs::write(carl.path("song.wav"), song(1, 60, "TIT2=Song")).expect("a song");
+    for command in ["create Mine", "add ~/song.wav", "here --on kitchen", "play", "volume 100"] {
+        carl.done(command).await;
+    }
+    carl.expect_listeners(1, "playing").await;
+    sleep(Duration::from_secs(35)).await;
+    wait("a play", async || carl.rows("recent").await.pop()).await;
+
+    drop(speaker);
+    let _speaker = bob.spawn(listen);
+    assert_eq!(volume().await, 30);
 }

@@ -172,6 +172,12 @@ impl Room {
         &self.code
     }
 
+    /// A copy for a listener who must not learn the code, and knows the room by this one.
+    #[doc(hidden)]
+    pub fn with_code(&self, code: RoomCode) -> Self {
+        Self { code, ..self.clone() }
+    }
+
     /// The room's name.
     pub fn name(&self) -> &str {
         &self.name

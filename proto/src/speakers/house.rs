@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
-use crate::ids::PersonId;
+use crate::ids::{PersonId, RoomCode};
 use crate::wire::log::v1::{Loan, StoredHouseSpeaker};
 
 /// How the id of a house speaker begins. The id of a run has only hex digits.
@@ -81,6 +81,16 @@ impl StoredHouseSpeaker {
 impl Loan {
     pub(crate) fn borrower(&self) -> PersonId {
         person_id(&self.person)
+    }
+
+    /// What the speaker with this id is told in place of the room's code, which would admit to an
+    /// open room for good. It does not depend on that code, and so reveals nothing of it.
+    pub(crate) fn alias(&self, speaker: &str) -> RoomCode {
+        let mut hasher = blake3::Hasher::new();
+        hasher.update(speaker.as_bytes()).update(&self.person).update(&self.from_ms.to_le_bytes());
+        let mut bits = [0; 8];
+        hasher.finalize_xof().fill(&mut bits);
+        RoomCode::from_random(u64::from_le_bytes(bits))
     }
 }
 

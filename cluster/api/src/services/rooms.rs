@@ -146,7 +146,7 @@ impl Rooms for RoomsService {
     ) -> Result<Response<StatusReply>, Status> {
         let (line, forwarded) = (self.line_of(&request), is_forwarded(&request));
         let who = Requester::of(request.extensions());
-        let room = enter(&who, &request.get_ref().room).await?;
+        let room = who.enter(&request.get_ref().room).await?;
         let known = match forwarded {
             true => StatusAnswer::But(self.status_here(&room).await.map_err(Status::from)?),
             false => self.current_status(&room).await?,
@@ -171,7 +171,7 @@ impl Rooms for RoomsService {
     ) -> Result<Response<StatusReply>, Status> {
         let line = self.line_of(&request);
         let who = Requester::of(request.extensions());
-        let room = enter(&who, &request.get_ref().room).await?;
+        let room = who.enter(&request.get_ref().room).await?;
         let known = self.stale_status_here(&room)?;
         let message = in_time(self.tell(&who, &line, &room, known)).await??;
         Ok(attach(StatusReply::default(), line, stream::iter([Ok(message)])))
@@ -184,7 +184,8 @@ impl Rooms for RoomsService {
         let line = self.line_of(&request);
         let who = Requester::of(request.extensions());
         let request = request.into_inner();
-        let room = enter(&who, &request.room).await?;
+        let room = who.enter(&request.room).await?;
+        let alias = RoomCode::parse(&request.room).ok().filter(|named| *named != room);
         if self.hub.watchers() >= self.watchers_max {
             let message = format!(
                 "this node serves {} watchers, its limit (--max-connections); try another node",
@@ -202,6 +203,7 @@ impl Rooms for RoomsService {
             clock: self.clock.clone(),
             subscription: self.subscribe(&room).await?,
             room,
+            alias,
             cursor: if ours { request.after_revision } else { 0 },
             level: FeatureLevel(request.level),
             intake: self.intake.clone(),
@@ -370,11 +372,4 @@ impl RoomsService {
         self.group
             .read(|shard| shard.room(code).map(|room| self.hub.subscribe(code, room.revision())))
     }
-}
-
-/// The room that somebody names, if they may enter it.
-async fn enter(who: &Requester, room: &str) -> Result<RoomCode, ApiError> {
-    let room = RoomCode::parse(room)?;
-    who.expect_enter(&room).await?;
-    Ok(room)
 }

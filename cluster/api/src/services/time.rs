@@ -210,9 +210,10 @@ impl Exchange {
         };
     }
 
-    /// Puts the true name into a report. Returns its room, if the report counts.
+    /// Puts the true name and room into a report. Returns its room, if the report counts.
     pub fn check(&mut self, report: &mut ListenerReport) -> Result<Option<RoomCode>, ApiError> {
-        let room = RoomCode::parse(&report.room)?;
+        let room = self.who.room(&report.room)?;
+        report.room = room.to_string();
         if let Some(author) = self.who.listener()? {
             (report.user, self.measured.person) = (author.to_string(), author.id());
         }

@@ -46,6 +46,9 @@ pub struct Watcher {
     pub clock: Arc<NodeClock>,
     /// The room.
     pub room: RoomCode,
+    /// What a borrowed speaker is shown in place of the code. The only event with the code is a
+    /// room's first, for which every watcher gets a snapshot.
+    pub alias: Option<RoomCode>,
     /// The place in its events.
     pub subscription: Subscription,
     /// The revision that the watcher has; 0: nothing.
@@ -173,9 +176,15 @@ impl Source {
 
     /// The room as it is: never older than what the watcher has. This future is large and seldom needed, so callers box it.
     async fn snapshot(&mut self) -> Result<Message, ApiError> {
-        let Watcher { who, group, encoder, line, room: code, subscription, cursor, .. } =
+        let Watcher { who, group, encoder, line, room: code, alias, subscription, cursor, .. } =
             &mut self.watcher;
-        let find = || group.read(|shard| shard.room_seen_by(who.person(), code));
+        let find = || {
+            let room = group.read(|shard| shard.room_seen_by(who.person(), code))?;
+            Some(match alias.clone() {
+                Some(alias) => Arc::new(room.with_code(alias)),
+                None => room,
+            })
+        };
         let made = encoder.with_room(line, find, SNAPSHOT_FIELD, Vec::new()).await;
         let made = made.map_err(|error| ApiError::Internal(error.to_string()))?;
         let (room, message) = made.ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;

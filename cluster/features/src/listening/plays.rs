@@ -13,7 +13,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
 use jam_proto::author::Author;
-use jam_proto::ids::{RoomCode, TrackId, check_user_name};
+use jam_proto::ids::{TrackId, check_user_name};
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -70,7 +70,7 @@ impl PlaysService {
         let (changes, wire::RecordPlaysRequest { room, mut spans, user }) = (&self.changes, asked);
         let mut person = author(&who, &user)?;
         let mut caller = changes.caller(&who, &user, "")?;
-        let code = RoomCode::parse(&room)?;
+        let code = who.room(&room)?;
         match who.credit_borrower(&code, &mut spans)? {
             Some(borrower) => {
                 caller.borrower = borrower.id().map(|id| id.to_wire()).unwrap_or_default();
@@ -94,6 +94,7 @@ impl PlaysService {
                 tracing::debug!(%error, "could not store the tags of an upload");
             }
         }
+        let room = code.to_string();
         let record = Kind::Record(RecordPlays { room, spans, now_unix: changes.people.now_unix() });
         self.propose(operation(Some(caller), record)).await
     }

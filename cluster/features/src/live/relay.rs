@@ -99,8 +99,7 @@ impl Relay {
         who: &Requester,
         asked: &FetchChunksRequest,
     ) -> Result<Fetched, ApiError> {
-        let key = key_of(&asked.room, asked.stream)?;
-        who.expect_enter(&key.0).await?;
+        let key = (who.enter(&asked.room).await?, EntryId(asked.stream));
         let live = self.live(&key)?;
         // The sender of a paused microphone goes on pushing, and nobody may hear that, not even afterwards.
         if !live.is_relayed() {

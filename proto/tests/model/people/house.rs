@@ -200,6 +200,31 @@ fn only_the_speaker_itself_learns_the_borrowers_room() {
 }
 
 #[test]
+fn a_borrowed_speaker_knows_the_room_by_an_alias_that_is_new_for_each_loan() {
+    let mut home = Home::new();
+    home.cluster.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::ALARMS.0 }));
+    home.does(BOB, home.share(CARL, false));
+    home.does(CARL, Kind::Attach(attach("0000000000000002", Some(carls_room()))));
+
+    let mut aliases = Vec::new();
+    for _ in 0..2 {
+        home.cluster.now_secs += 1;
+        home.does(CARL, home.send(&carls_room(), true));
+        let shard = &home.cluster.shard;
+        let list = shard.speaker_list_for(PersonId([BOB; 16]), &id(BOB), RUN);
+        assert!(!format!("{list:?}").contains(carls_room().as_str()), "{list:?}");
+        assert_eq!(list.speakers.last().map(|row| &row.asked_room), Some(&list.room));
+
+        let alias = RoomCode::parse(&list.room).expect("a code");
+        assert_eq!(shard.aliased_room(DeviceId([BOB; 16]), RUN, &alias), Some(carls_room()));
+        assert_eq!(shard.aliased_room(DeviceId([BOBS_PHONE; 16]), RUN, &alias), None);
+        aliases.push(alias);
+        home.does(CARL, home.adjust(None, true));
+    }
+    assert_ne!(aliases[0], aliases[1]);
+}
+
+#[test]
 fn a_speaker_returns_to_its_party_and_volume_and_the_borrowers_music_waits() {
     type End = fn(&Home) -> (u8, Kind);
     let ends: [End; 4] = [

@@ -19,6 +19,16 @@ impl Shard {
         self.loan_in_force(self.record_of_run(&device.0, run)?)
     }
 
+    /// The room that a speaker knows by an alias, from its current or its last loan. This admits
+    /// to nothing: [`Self::borrowed_room`] does.
+    #[doc(hidden)]
+    pub fn aliased_room(&self, device: DeviceId, run: &str, alias: &RoomCode) -> Option<RoomCode> {
+        let record = self.record_of_run(&device.0, run)?;
+        let mut loans = record.loan.iter().chain(&record.last_loan);
+        let loan = loans.find(|loan| loan.alias(&record.id) == *alias)?;
+        RoomCode::parse(&loan.room).ok()
+    }
+
     /// Whether a track is in the room that a borrowed speaker may hear now.
     #[doc(hidden)]
     pub fn may_borrowed_hear(&self, device: DeviceId, run: &str, track: TrackId) -> bool {

@@ -1,6 +1,7 @@
 //! What each person, and a borrowed speaker itself, is shown of the house's speakers.
 
-use crate::ids::PersonId;
+use crate::ids::{PersonId, RoomCode};
+use crate::level::FeatureLevel;
 use crate::room::Room;
 use crate::shard::Shard;
 use crate::speakers::house::person_id;
@@ -28,7 +29,7 @@ impl Shard {
             delay_ms: it.delay_ms,
             ..Default::default()
         });
-        SpeakerList {
+        let mut list = SpeakerList {
             revision: whole.revision,
             speakers: peers.chain([row.clone()]).collect(),
             cap: whole.cap,
@@ -36,7 +37,15 @@ impl Shard {
             house: vec![self.house_speaker(person, record)],
             takeover: None,
             sleep: None,
+        };
+
+        // Below this level, some nodes would not know the alias.
+        if self.level >= FeatureLevel::ALARMS
+            && let Some(loan) = &record.loan
+        {
+            replace_codes(&mut list, &loan.alias(&record.id));
         }
+        list
     }
 
     pub(in crate::shard::speakers) fn house_speakers(&self, person: PersonId) -> Vec<HouseSpeaker> {
@@ -85,5 +94,13 @@ impl Shard {
             muted: row.is_some_and(|row| row.muted),
             shared_with: users.map(|user| self.speaker_user_name(user)).collect(),
         }
+    }
+}
+
+/// Puts an alias wherever the list of a borrowed speaker names its borrower's room.
+fn replace_codes(list: &mut SpeakerList, alias: &RoomCode) {
+    let of_rows = list.speakers.iter_mut().flat_map(|row| [&mut row.room, &mut row.asked_room]);
+    for code in of_rows.chain([&mut list.room]).filter(|code| !code.is_empty()) {
+        *code = alias.to_string();
     }
 }
