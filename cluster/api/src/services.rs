@@ -27,6 +27,7 @@ mod locations;
 mod lost;
 mod lyrics;
 mod members;
+mod named_person;
 pub mod origin;
 mod patience;
 mod possession;

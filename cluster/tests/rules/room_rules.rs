@@ -66,3 +66,25 @@ async fn a_room_expires_unless_somebody_listens() {
         .await;
     host.done(&format!("status {heard}")).await;
 }
+
+#[tokio::test(flavor = "local", start_paused = true)]
+async fn a_guest_is_banned_after_a_kick() {
+    let cluster = Cluster::start(1, &["--renditions=none"]).await;
+    let [host, sam, kim] = ["host", "Sam", "Kim"].map(|name| Jam::at(&cluster, &[1]).named(name));
+    host.claim(&cluster).await;
+    let room = create(&host).await;
+    let invite = host.done("invite").await;
+    let enter = format!("join {} --headless --output none --for 1", text(&invite, "link"));
+    sam.done(&enter).await;
+    host.done("kick sam").await;
+
+    let (code, message) = host.refusal("ban kim").await;
+    assert!(code == "person_unknown" && message.contains("jam invites withdraw"), "{message}");
+    assert_eq!(host.refusal("role sam dj").await.0, "person_unknown");
+
+    assert_eq!(host.done("ban sam").await["link_closed"], true);
+    let banned = host.done("room").await["banned"].clone();
+    assert!(banned[0]["name"] == "Sam" && banned[0]["id"].is_string(), "{banned}");
+    assert_eq!(sam.refusal(&format!("status {room}")).await.0, "not_member");
+    assert_eq!(kim.refusal(&enter).await.0, "invite_void");
+}

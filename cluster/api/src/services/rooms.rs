@@ -18,7 +18,7 @@ use jam_engine::rooms::rates::CommandRateLimiter;
 use jam_engine::rooms::watch::{Subscription, WatchHub};
 use jam_engine::time::clock::NodeClock;
 use jam_engine::time::presence::Presence;
-use jam_people::{Requester, names};
+use jam_people::Requester;
 use jam_proto::author::Author;
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::command_info::{CommandInfo, Cost};
@@ -45,7 +45,7 @@ use super::large::AnswerEncoder;
 use super::reading::{Questions, StatusAnswer, in_time};
 use super::session::session_id;
 use super::watching::Watcher;
-use super::{deadline, origin};
+use super::{deadline, named_person, origin};
 use crate::server::RemoteAddress;
 
 /// Streams that one node serves, unless `--max-connections` is higher; each costs a task and a few messages.
@@ -234,12 +234,13 @@ impl RoomsService {
         let timeout = deadline(request.deadline_ms);
         request.session = session_id(&request.session)?.to_wire();
         let mut command = RoomCommand::from_request(&request)?;
-        if let Command::Member { person, .. } = &mut command.command
+        if let Command::Member { person, change } = &mut command.command
             && person.id().is_none()
         {
             self.forwarder.catch_up(timeout).await?;
-            let folded = names::fold(person);
-            if let Some(id) = self.group.read(|shard| Some(shard.people().named(&folded)?.id)) {
+            let room = &command.room;
+            let found = self.group.read(|shard| named_person::find(shard, room, person, *change));
+            if let Some(id) = found {
                 *person = Author::new(Some(id), "");
             }
         }
@@ -258,7 +259,8 @@ impl RoomsService {
             }
             op => op?,
         };
-        who.expect_send(&command, self.clock.now()).await?;
+        let allowed = who.expect_send(&command, self.clock.now()).await;
+        allowed.map_err(|error| named_person::explain(error, &command.command))?;
         let mut reply = match self.forwarder.propose(op, timeout).await? {
             Outcome::Command(reply) => reply.to_wire(),
             other => return Err(ApiError::strange(&other)),

@@ -1,0 +1,65 @@
+//! Whom a change of a room's members means by a name.
+
+use jam_engine::error::api_error::ApiError;
+use jam_people::names;
+use jam_proto::author::Author;
+use jam_proto::command::{Command, Rejection};
+use jam_proto::denial::Denial;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{PersonId, RoomCode};
+use jam_proto::people::{Kind, Person};
+use jam_proto::room::Room;
+use jam_proto::rules::MemberChange;
+use jam_proto::shard::Shard;
+
+/// Fewer characters of an id could be somebody's name.
+const ID_CHARS_MIN: usize = 8;
+
+/// The account of that name. A ban also reaches a guest who was kicked or has left.
+pub(super) fn find(
+    state: &Shard,
+    code: &RoomCode,
+    named: &Author,
+    change: MemberChange,
+) -> Option<PersonId> {
+    if let Some(account) = state.people().named(&names::fold(named)) {
+        return Some(account.id);
+    }
+
+    let room = state.room(code)?;
+    // A name that the room knows is that of somebody without a login.
+    if change != MemberChange::Ban || room.mentions(named) {
+        return None;
+    }
+    former_guest(state, room, named).map(|guest| guest.id)
+}
+
+/// Says what to do about a ban that has found nobody.
+pub(super) fn explain(error: ApiError, command: &Command) -> ApiError {
+    let is_ban = matches!(command, Command::Member { change: MemberChange::Ban, .. });
+    if !is_ban || !matches!(error, ApiError::Denied(Denial::PersonUnknown)) {
+        return error;
+    }
+
+    let message = "no account has this name, and no guest of this room; `jam room` lists the \
+                   members, and `jam invites withdraw` ends a link that somebody could return by";
+    Rejection::other(ErrorCode::PersonUnknown, message).into()
+}
+
+/// By their name or the start of their id. Of several, it is the one who was seen last.
+fn former_guest<'a>(state: &'a Shard, room: &Room, word: &str) -> Option<&'a Person> {
+    let folded = names::fold(word);
+    let has_left = |person: &&Person| {
+        person.kind == Kind::Guest
+            && person.rooms.contains_key(room.code())
+            && room.member_role(&person.author).is_none()
+    };
+    let has_id =
+        |guest: &Person| word.len() >= ID_CHARS_MIN && hex::encode(guest.id.0).starts_with(word);
+    let last_seen = |guest: &Person| guest.devices.values().map(|device| device.seen).max();
+
+    let guests = state.people().iter().filter(has_left);
+    let meant = guests.filter(|guest| has_id(guest) || guest.name.folded == folded);
+    // Nobody hides behind a name that is another person's id.
+    meant.max_by_key(|guest| (has_id(guest), last_seen(guest)))
+}
