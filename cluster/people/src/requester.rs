@@ -276,7 +276,9 @@ fn may_send(
 ) -> Result<(), Denial> {
     state.may(Some(sender), &sender.author, &sent.room, &sent.command, now)?;
     match &sent.command {
-        Command::Enqueue { track, .. } => hears(state, Some(sender), *track),
+        Command::Enqueue { track, .. } if !state.may_queue(sender.id, &sent.room, track) => {
+            Err(Denial::TrackGone)
+        }
         // Among people with logins, a name that nobody has is a slip.
         Command::Member { person: whom, .. }
             if whom.id().is_none()

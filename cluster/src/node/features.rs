@@ -65,7 +65,14 @@ impl Parts {
         let now_playing = self.open_scrobbling(&changes, &app_passwords, routes, tasks);
         let members = Arc::new(Members::new(catalog.lists.clone()));
         let choices = self.metrics.choices.clone();
-        let queueing = Queueing { changes, sources, members, waits: Arc::default(), choices };
+        let queueing = Queueing {
+            changes,
+            sources,
+            members,
+            waits: Arc::default(),
+            reservations: Arc::default(),
+            choices,
+        };
         let recommender = Recommender::new(queueing.clone());
         self.open_radio(joined, &queueing.changes, &recommender, routes, tasks);
         tasks.spawn(self.leader(joined.group).repeat(RefillCursors::new(queueing.clone())));

@@ -44,6 +44,7 @@ mod declared_calls;
 mod edges;
 mod failover;
 mod following;
+mod guest_copies;
 mod house;
 mod idle_disk;
 mod idle_rooms;

@@ -9,6 +9,7 @@ use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode, TrackId};
+use crate::level::FeatureLevel;
 use crate::people::{Kind, Person};
 use crate::room::{self, Room};
 use crate::rules::{Access, Role, Switch};
@@ -109,6 +110,33 @@ impl Shard {
                 .any(may_enter)
             || person.kind != Kind::Guest
                 && (self.uses.rooms_with(*track).any(may_enter) || is_in_library())
+    }
+
+    /// Whether a person may queue a track by its hash: they may hear it, or they could queue it in
+    /// this room as a song of the library. A guest hears such a song only once it is queued.
+    #[doc(hidden)]
+    pub fn may_queue(&self, person: PersonId, code: &RoomCode, track: &TrackId) -> bool {
+        let is_offered = || {
+            let viewer = self.viewer(Some(person), false, Some(code));
+            self.library.items_of(*track).any(|item| self.may_use(&viewer, item))
+        };
+        self.may_hear(person, track) || self.level >= FeatureLevel::ALARMS && is_offered()
+    }
+
+    /// Checks a room's limit on waiting songs as if a user had `reserved` more of them. Returns
+    /// whether that limit applies to them.
+    #[doc(hidden)]
+    pub fn check_waiting(
+        &self,
+        user: &Author,
+        code: &RoomCode,
+        reserved: usize,
+        at: SharedTime,
+    ) -> Result<bool, Denial> {
+        let room = self.room(code).ok_or(Denial::RoomUnknown)?;
+        let waiting = || reserved + self.order_at(code, at).map_or(0, |it| it.waiting_of(user));
+        let left = room.settings().may_add(self.role(user, room)?, waiting)?;
+        Ok(left != usize::MAX)
     }
 
     /// Whether a person may upload one more song of this size.

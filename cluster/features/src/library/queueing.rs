@@ -2,6 +2,7 @@
 
 mod prepare;
 mod reply;
+mod reservations;
 mod scheduled;
 mod several;
 mod waiting;
@@ -23,11 +24,13 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{CursorPlan, QueueItem};
-use jam_proto::wire::v1::{Preparation, QueueReply, QueueRequest};
+use jam_proto::wire::v1::{QueueReply, QueueRequest};
 use tokio::time::Instant;
 
 pub(super) use self::reply::describe;
 use self::reply::describe_rows;
+use self::reservations::Adder;
+pub use self::reservations::Reservations;
 pub use self::waiting::Waits;
 pub(super) use self::waiting::{Wait, is_temporary};
 use super::changes::{Changes, operation, viewer};
@@ -49,6 +52,7 @@ pub struct Queueing {
     pub sources: Arc<Sources>,
     pub members: Arc<Members>,
     pub waits: Arc<Waits>,
+    pub reservations: Arc<Reservations>,
     pub choices: Arc<Choices>,
 }
 
@@ -91,13 +95,14 @@ impl Queueing {
                 likes.ok_or_else(|| Rejection::item_unknown(&"liked songs"))?.id.to_string();
         }
         if let Some(Selection::Track(track)) = Selection::parse(&request.id)
-            && who.person().is_none_or(|person| state.may_hear(person, &track))
+            && who.person().is_none_or(|person| state.may_queue(person, &code, &track))
         {
             self.changes.forwarder.confirm(track, Instant::now() + CONFIRM_TIMEOUT).await?;
         }
         let (planner, members, now) =
             (viewer.clone(), self.members.clone(), self.changes.clock.now());
         let room = code.clone();
+        let adder = Adder::new(who, &request.user, &request.room)?;
         let wait = self.waits.resume(&self.sources, &caller, request.report_progress);
         let now_unix = self.changes.people.now_unix();
         let plan = move || {
@@ -112,7 +117,7 @@ impl Queueing {
         let op = |queue: &Kind| operation(Some(caller.clone()), queue.clone());
         let (answer, item) = match earlier {
             Some(answer) => (answer, None),
-            None => match self.begin(op, start?, wait).await? {
+            None => match self.begin_for(&adder, op, start?, wait).await? {
                 Begun::Queued(answer, item) => (answer, Some(item)),
                 Begun::Copying(item, percent) => return Ok(self.preparing(&viewer, item, percent)),
             },
@@ -133,12 +138,6 @@ impl Queueing {
             sample_rate,
             ..reply
         })
-    }
-
-    fn preparing(&self, viewer: &Viewer, item: ItemId, percent: u32) -> QueueReply {
-        let state = self.changes.group.read(Shard::clone);
-        let title = state.item_for(viewer, item).map(|it| it.details().title).unwrap_or_default();
-        QueueReply { preparing: Some(Preparation { title, percent }), ..QueueReply::default() }
     }
 
     async fn begin(

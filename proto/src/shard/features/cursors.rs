@@ -126,7 +126,7 @@ impl Shard {
         };
         let song = match TrackId::optional(&queue.track).map_err(Malformed::from)? {
             Some(track) => {
-                let song = self.heard_song(by, track)?;
+                let song = self.track_song(by, code, track)?;
                 self.expect_available(track, by, code)?;
                 song
             }
@@ -297,10 +297,16 @@ impl Shard {
         self.room(code).map(AsRef::as_ref).ok_or_else(|| Rejection::RoomUnknown(code.clone()))
     }
 
-    fn heard_song(&self, by: &Author, track: TrackId) -> Result<Arc<Song>, Rejection> {
-        let song =
-            self.song(&track, "").filter(|_| by.id().is_none_or(|id| self.may_hear(id, &track)));
-        song.ok_or(Rejection::TrackGone(track))
+    fn track_song(
+        &self,
+        by: &Author,
+        code: &RoomCode,
+        track: TrackId,
+    ) -> Result<Arc<Song>, Rejection> {
+        if by.id().is_some_and(|id| !self.may_queue(id, code, &track)) {
+            return Err(Rejection::TrackGone(track));
+        }
+        self.song(&track, "").ok_or(Rejection::TrackGone(track))
     }
 
     pub(super) fn item_song(&self, viewer: &Viewer, id: ItemId) -> Result<Arc<Song>, Rejection> {

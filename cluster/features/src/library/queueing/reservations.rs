@@ -1,0 +1,127 @@
+//! Counts the songs that are copied for a guest as waiting songs, until they are queued. The trial
+//! of a request sees only the queue, so any number of copies would otherwise pass the room's limit.
+//!
+//! Each node counts by itself.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_people::Requester;
+use jam_proto::author::Author;
+use jam_proto::command::Rejection;
+use jam_proto::denial::Denial;
+use jam_proto::ids::RoomCode;
+use jam_proto::library::{ItemId, ItemState};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::log_entry::Op;
+use tokio::time::Instant;
+
+use super::{Begun, Queueing, Start, Wait};
+
+/// A song that is never queued stops counting after about the time that it would have played.
+const KEPT: Duration = Duration::from_secs(300);
+
+/// The songs that are copied for people with a limit, and are not queued yet.
+#[derive(Default)]
+pub struct Reservations(Mutex<Vec<Reservation>>);
+
+struct Reservation {
+    adder: Adder,
+    item: ItemId,
+    asked_at: Instant,
+}
+
+/// Who adds a song, and where.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Adder {
+    user: Author,
+    room: RoomCode,
+}
+
+impl Queueing {
+    /// As [`Self::begin`]. The first song counts against the adder's limit while it is copied.
+    pub(super) async fn begin_for(
+        &self,
+        adder: &Adder,
+        op: impl Fn(&Kind) -> Op + Send + Sync,
+        start: Start,
+        wait: Wait<'_>,
+    ) -> Result<Begun, ApiError> {
+        let Some(item) = start.attempts.first().map(|(item, _)| *item) else {
+            return self.begin(op, start, wait).await;
+        };
+        if self.changes.group.read(|state| needs_copy(state, item)) {
+            self.reserve(adder, item)?;
+        }
+
+        let begun = self.begin(op, start, wait).await;
+        if !matches!(begun, Ok(Begun::Copying(..))) {
+            self.reservations.release(adder, item);
+        }
+        begun
+    }
+
+    /// Counts a song that is about to be copied, or refuses it if earlier copies fill the limit.
+    pub(super) fn reserve(&self, adder: &Adder, item: ItemId) -> Result<(), ApiError> {
+        let state = self.changes.group.read(Shard::clone);
+        let is_settled = |it: &Reservation| {
+            it.adder == *adder && (it.item == item || adder.has_queued(&state, it.item))
+        };
+        let mut all = self.reservations.lock();
+        all.retain(|it| it.asked_at.elapsed() < KEPT && !is_settled(it));
+
+        let reserved = all.iter().filter(|it| it.adder == *adder).count();
+        match state.check_waiting(&adder.user, &adder.room, reserved, self.changes.clock.now()) {
+            Ok(true) => {
+                all.push(Reservation { adder: adder.clone(), item, asked_at: Instant::now() });
+                Ok(())
+            }
+            Err(denial @ Denial::TooManyWaiting(limit)) if reserved > 0 => {
+                let message = format!(
+                    "a guest may have {limit} waiting here, with the songs that were copied for \
+                     them; add those first, or try again in a few minutes"
+                );
+                Err(Rejection::other(denial.code(), message).into())
+            }
+            // The request's own trial gives every other refusal.
+            Ok(false) | Err(_) => Ok(()),
+        }
+    }
+}
+
+impl Reservations {
+    pub(super) fn release(&self, adder: &Adder, item: ItemId) {
+        self.lock().retain(|it| it.item != item || it.adder != *adder);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<Reservation>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Adder {
+    /// `user` is the name of somebody without a login.
+    pub(super) fn new(who: &Requester, user: &str, room: &str) -> Result<Self, ApiError> {
+        let user = who.author()?.unwrap_or_else(|| Author::from(user));
+        Ok(Self { user, room: RoomCode::parse(room)? })
+    }
+
+    /// Whether the room has the song from them, as a request or as an entry that may have played.
+    fn has_queued(&self, state: &Shard, item: ItemId) -> bool {
+        let Some(track) = state.library().item(item).and_then(|it| it.current_track()) else {
+            return false;
+        };
+        let Some(room) = state.room(&self.room) else { return false };
+
+        let mut requests = state.stored_order(&self.room).into_iter().flat_map(|it| &it.requests);
+        requests
+            .any(|row| row.by == self.user && (row.item == Some(item) || row.track == Some(track)))
+            || room.added_by(&self.user).any(|entry| entry.track == track)
+    }
+}
+
+fn needs_copy(state: &Shard, item: ItemId) -> bool {
+    state.library().item(item).is_some_and(|item| state.state_of(item) != ItemState::Copied)
+}
