@@ -77,12 +77,19 @@ pub(super) async fn history(
     args: &HistoryArgs,
     output: Output,
 ) -> Result<(), Failure> {
-    let listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
+    let mut listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
+    if args.format.is_none() {
+        // Without its origins, the history is still worth showing.
+        let order = read::with_played(options, &mut listing.target).await.unwrap_or_default();
+        listing.order = order.map(|it| OrderPage { played: it.played, ..OrderPage::default() });
+    }
+
     let mut played = listing.view.room.history_at(listing.view.settled());
     played.retain(|entry| !entry.added_by.is_announcement());
     played.drain(..played.len().saturating_sub(args.limit.unwrap_or(usize::MAX)));
     listing.show(&played, "nothing was played yet", || {
-        text::queue(&played, None, false, |_| String::new())
+        let remarks = Remarks::of(&listing.view, listing.order.as_ref());
+        text::history(&played, |entry| remarks.played_origin(entry))
     });
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
 use jam_proto::room::{Room, Turn};
-use jam_proto::wire::v1::{OrderPage, OrderRow, PlayingList};
+use jam_proto::wire::v1::{OrderPage, OrderRow, PlayedEntry, PlayingList};
 use serde_json::{Value, json};
 
 use super::{View, entry_json};
@@ -18,6 +18,7 @@ pub(super) struct Remarks<'a> {
     room: &'a Room,
     list: Option<&'a PlayingList>,
     rows: BTreeMap<EntryId, &'a OrderRow>,
+    played: &'a [PlayedEntry],
     row_turns: BTreeMap<&'a str, Turn>,
     /// Only without an order: the queue alone would give turns to the songs of a list.
     entry_turns: BTreeMap<EntryId, Turn>,
@@ -31,6 +32,7 @@ impl<'a> Remarks<'a> {
             room: &view.room,
             list: order.and_then(|order| order.list.as_ref()),
             rows: rows.filter(|row| row.entry != 0).map(|row| (EntryId(row.entry), row)).collect(),
+            played: order.map(|order| order.played.as_slice()).unwrap_or_default(),
             row_turns: order.map(|it| turns(it, !queued_turns.is_empty())).unwrap_or_default(),
             entry_turns: if order.is_some() { BTreeMap::new() } else { queued_turns },
         }
@@ -44,10 +46,17 @@ impl<'a> Remarks<'a> {
     pub fn origin(&self, row: Option<&OrderRow>, by: &str) -> String {
         let is_from = |list: &&PlayingList| row.map_or(list.by == by, |row| row.section == "list");
         match self.list.filter(is_from) {
-            Some(list) => {
-                format!("from {}", text::fit(&text::clean(&list.title), LIST_COLUMNS_MAX))
-            }
-            None => format!("added by {}", text::clean(by)),
+            Some(list) => from_list(&list.title),
+            None => text::added_by(by),
+        }
+    }
+
+    /// As [`Self::origin`], for an entry of the history. Empty if the node no longer knows it.
+    pub fn played_origin(&self, entry: &Entry) -> String {
+        match self.played(entry.id) {
+            Some(played) if !played.list.is_empty() => from_list(&played.list),
+            Some(played) if !played.requested && !entry.added_by.is_automatic() => String::new(),
+            _ => text::added_by(&entry.added_by),
         }
     }
 
@@ -67,12 +76,20 @@ impl<'a> Remarks<'a> {
         if let Some(note) = self.room.note(entry.id).filter(|_| entry.added_by.is_automatic()) {
             value["reason"] = json!(note);
         }
+        if let Some(played) = self.played(entry.id) {
+            value["requested"] = played.requested.into();
+            value["list"] = json!((!played.list.is_empty()).then_some(&played.list));
+        }
         value
     }
 
     /// Adds the same fields for a row.
     pub fn add_row(&self, value: &mut Value, row: &OrderRow) {
         self.add(value, EntryId(row.entry), Some(row));
+    }
+
+    fn played(&self, entry: EntryId) -> Option<&'a PlayedEntry> {
+        self.played.iter().find(|played| played.entry == entry.0)
     }
 
     fn describe(&self, entry: EntryId, row: Option<&OrderRow>) -> String {
@@ -116,6 +133,10 @@ impl<'a> Remarks<'a> {
             None => self.entry_turns.get(&entry).copied(),
         }
     }
+}
+
+fn from_list(title: &str) -> String {
+    format!("from {}", text::fit(&text::clean(title), LIST_COLUMNS_MAX))
 }
 
 /// Explains the round of each request. `is_fair`: people take turns, even if no request has a round.

@@ -217,6 +217,25 @@ pub fn queue(
     playing: bool,
     remark: impl Fn(EntryId) -> String,
 ) -> String {
+    entry_table(entries, current, playing, |entry| added_by(&entry.added_by), remark)
+}
+
+/// As [`queue`], for entries that are over, each with its `origin`.
+pub(crate) fn history(entries: &[Entry], origin: impl Fn(&Entry) -> String) -> String {
+    entry_table(entries, None, false, origin, |_| String::new())
+}
+
+pub(crate) fn added_by(name: &str) -> String {
+    format!("added by {}", clean(name))
+}
+
+fn entry_table(
+    entries: &[Entry],
+    current: Option<EntryId>,
+    playing: bool,
+    origin: impl Fn(&Entry) -> String,
+    remark: impl Fn(EntryId) -> String,
+) -> String {
     let rows: Vec<Vec<String>> = entries
         .iter()
         .map(|entry| {
@@ -225,12 +244,11 @@ pub fn queue(
                 (true, false) => "⏸",
                 (false, _) => " ",
             };
-            let added_by = format!("added by {}", clean(&entry.added_by));
             vec![
                 format!("{mark} {:>3}", entry.id.0),
                 fit(&entry_song(entry), 56),
                 clock(entry.length()),
-                added_by,
+                origin(entry),
                 remark(entry.id),
             ]
         })

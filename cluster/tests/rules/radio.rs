@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::time::Duration;
 
 use serde_json::Value;
+use tokio::time::sleep;
 
 use crate::cluster::{Cluster, wait};
 use crate::jam::{Jam, text};
@@ -225,4 +227,32 @@ async fn implied_start_ms(host: &Jam) -> i64 {
     let number = |field: &str| status[field].as_i64().expect(field);
     let frames = (number("entry") - 1) * number("frames") + number("frame");
     (number("shared_time_ns") - frames * 1_000_000_000 / number("sample_rate")) / 1_000_000
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_history_tells_the_songs_of_a_list_from_requests() {
+    let party = Party::start(1, 20).await;
+    let host = &party.host;
+    let songs = [party.id("Jazz0-0").await, party.id("Jazz0-1").await].join(" ");
+    let list = host.row(&format!("playlist create Evening {songs}")).await;
+    host.text(&format!("add --now --item {}", text(&list, "id"))).await;
+    host.text(&format!("add --item {}", party.id("Polka0-0").await)).await;
+
+    // No event follows the ends of these songs.
+    sleep(Duration::from_secs(45)).await;
+    for command in ["status", "skip"] {
+        host.text(command).await;
+        let played = host.rows("history").await;
+        assert_eq!(column(&played, "title")[..2], ["Jazz0-0", "Polka0-0"]);
+        assert_eq!(column(&played, "list")[..2], ["Evening", ""]);
+        assert_eq!(column(&played, "added_by")[..2], ["host", "host"]);
+        assert!(played[0]["requested"] == false && played[1]["requested"] == true, "{played:?}");
+
+        let shown = host.text("history").await;
+        let lines: Vec<&str> = shown.lines().collect();
+        assert!(
+            lines[0].ends_with("from Evening") && lines[1].ends_with("added by host"),
+            "{shown}"
+        );
+    }
 }

@@ -40,6 +40,12 @@ pub async fn for_message(
     head(options, target).await.ok()?
 }
 
+/// The head, with the origins of the played songs. A node of an earlier release sends none.
+pub(in crate::commands) async fn with_played(options: &Options, target: &mut Target) -> Read {
+    let asked = ShowOrderRequest { limit: 1, with_played: true, ..Default::default() };
+    show(options, target, asked).await
+}
+
 /// The rows up to the last one that is queued. Without them, the queue is still worth showing.
 pub(in crate::commands) async fn queued(
     options: &Options,
@@ -104,12 +110,16 @@ async fn join_pages(
 }
 
 async fn page(options: &Options, target: &mut Target, offset: u32, limit: u32) -> Read {
+    show(options, target, ShowOrderRequest { offset, limit, ..Default::default() }).await
+}
+
+/// Sends a request, for this room and user.
+async fn show(options: &Options, target: &mut Target, asked: ShowOrderRequest) -> Read {
     if target.cluster.status().level < FeatureLevel::LISTS.0 {
         return Ok(None);
     }
-    let asked =
-        ShowOrderRequest { room: target.room.to_string(), offset, limit, user: options.user()? };
-    if offset > 0 {
+    let asked = ShowOrderRequest { room: target.room.to_string(), user: options.user()?, ..asked };
+    if asked.offset > 0 {
         target.cluster.extend(options.deadline);
     }
     let asking = target.cluster.ask("the queue", async |node, _| {

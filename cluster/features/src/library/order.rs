@@ -66,7 +66,8 @@ impl Order for OrderService {
             self.view(changes.group.read(Shard::clone), &who, &asked.room, &asked.user).await?;
         let shown = changes.compute(move || {
             let rest = recent.rest(&members, &view.state, &view.room, &view.order);
-            view.page(rest, page(asked.offset, asked.limit))
+            let played = if asked.with_played { view.played() } else { Vec::new() };
+            OrderPage { played, ..view.page(rest, page(asked.offset, asked.limit)) }
         });
         Ok(Response::new(shown.await?))
     }

@@ -15,7 +15,7 @@ use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::Placement;
-use jam_proto::wire::v1::{self as wire, OrderPage, OrderRow, PlayingList};
+use jam_proto::wire::v1::{self as wire, OrderPage, OrderRow, PlayedEntry, PlayingList};
 
 use super::recent::Rest;
 use super::removed;
@@ -30,6 +30,7 @@ pub(super) struct View {
     pub order: Order,
     viewer: Viewer,
     user: User,
+    now: SharedTime,
     heard: Option<Entry>,
     /// The first waiting entry of each row.
     waiting: BTreeMap<RowId, Entry>,
@@ -48,7 +49,7 @@ impl View {
         let mut queue = room.queue_at(now.max(room.last_effective())).into_iter();
         let heard = queue.next().filter(|_| !order.is_switching());
         let waiting = queue.rev().filter_map(|it| Some((order.row_of(it.id)?, it))).collect();
-        Ok(Self { state, room, order, viewer, user, heard, waiting })
+        Ok(Self { state, room, order, viewer, user, now, heard, waiting })
     }
 
     pub fn page(&self, rest: Option<&Rest>, range: Range<usize>) -> OrderPage {
@@ -98,7 +99,19 @@ impl View {
             wall_text: schedule.map(|it| it.wall_text.clone()).unwrap_or_default(),
             missed_times: own_schedule.map_or(0, |it| it.misses.len() as u32),
             last_miss: own_schedule.and_then(|it| it.misses.last().cloned()),
+            played: Vec::new(),
         }
+    }
+
+    /// The origins of the history, of which a guest sees only what followed their arrival.
+    pub fn played(&self) -> Vec<PlayedEntry> {
+        let code = self.room.code();
+        let Some(room) = self.state.room_seen_by(self.user.id(), code) else { return Vec::new() };
+        let with_origin = |entry: &Entry| {
+            let origin = self.state.origin_of(code, entry);
+            PlayedEntry { entry: entry.id.0, requested: !origin.by.is_empty(), list: origin.list }
+        };
+        room.history_at(self.now.max(room.last_effective())).iter().map(with_origin).collect()
     }
 
     fn may_schedule(&self) -> bool {
