@@ -133,7 +133,21 @@ async fn radio(options: &Options, args: &RadioArgs, output: Output) -> Result<()
         });
     room::show_queued(&starting.await?, output);
     target.used(None);
+    tell_wait(&mut target, output).await;
     Ok(())
+}
+
+/// Says so if live sound keeps the radio from being heard. The radio stands either way.
+async fn tell_wait(target: &mut Target, output: Output) {
+    if output.is_text()
+        && let Ok(view) = View::of(target).await
+        && let Some(live) = view.room.live()
+    {
+        let name = text::clean(&live.name);
+        output.remark(&format!(
+            "the radio plays after the live sound, {name}; `jam live --stop` ends that now"
+        ));
+    }
 }
 
 async fn mix(options: &Options, args: &MixArgs, output: Output) -> Result<(), Failure> {

@@ -15,10 +15,13 @@ export async function startRadio({ id, title, track }) {
   sound.listenIfAlone();
   const { code } = await ensureRoom();
   const now = !visit.current || !(visit.isJam || visit.current.track === track);
+  // A song that is played now ends a station, but not a pipe or a capture.
+  const waitsForLive = !!visit.live && !(now && visit.live.kind === 'station');
   const { replaced } = await rpc('Radio/Start', { room: code, id, now });
   events.dispatchEvent(new Event('room-library'));
   const instead = replaced ? ` instead of ${replaced}` : '';
-  toast(now ? `Playing radio from ${title}${instead}` : `Radio from ${title} follows the requests${instead}`);
+  if (waitsForLive) toast(`Radio from ${title} follows the live sound${instead}`);
+  else toast(now ? `Playing radio from ${title}${instead}` : `Radio from ${title} follows the requests${instead}`);
 }
 
 /** @param {import('../calls.js').Request<'Library/ChangeRoom'>} change */

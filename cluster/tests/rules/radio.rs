@@ -4,12 +4,15 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
+use jam_proto::wire::v1::StartLiveRequest;
+use jam_proto::wire::v1::live_client::LiveClient;
 use serde_json::Value;
 use tokio::time::sleep;
 
 use crate::cluster::{Cluster, wait};
 use crate::jam::{Jam, text};
 use crate::music::Music;
+use crate::site::settled;
 use crate::songs::sawtooth;
 
 const SHORT_SECS: u32 = 2;
@@ -255,4 +258,25 @@ async fn the_history_tells_the_songs_of_a_list_from_requests() {
             "{shown}"
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_radio_says_that_it_waits_for_live_sound() {
+    let party = Party::start(1, LONG_SECS).await;
+    let radio = format!("radio {}", party.id("Jazz0-0").await);
+    let shown = party.host.typed(&radio).await;
+    assert!(shown.contains("Jazz0-0") && !shown.contains("live sound"), "{shown}");
+
+    let asked = StartLiveRequest {
+        room: party.room.clone(),
+        kind: "pipe".to_owned(),
+        name: "Turntable".to_owned(),
+        delay_ms: 2500,
+        user: "host".to_owned(),
+        request: "01".to_owned(),
+        ..StartLiveRequest::default()
+    };
+    let node = LiveClient::new(party.cluster.channel(1));
+    settled(async || node.clone().start(asked.clone()).await).await.expect("a stream");
+    party.host.expect_shown(&radio, "plays after the live sound, Turntable").await;
 }
