@@ -44,7 +44,6 @@ pub(super) async fn run(
 }
 
 async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), Failure> {
-    names::check_new_name(&verb)?;
     match verb {
         PlaylistVerb::Create { name, ids } => service.create_and_print(name, &ids).await,
         PlaylistVerb::Smart(args) => service.define_smart(args).await,

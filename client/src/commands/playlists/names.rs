@@ -10,7 +10,7 @@ use jam_proto::wire::v1::{ListedSong, Playlist, PlaylistEntry, Row};
 
 use super::service::{Service, row_of};
 use crate::cli::target::Target;
-use crate::cli::{Entries, ImportArgs, Page, PlaylistVerb, Which};
+use crate::cli::{Entries, Page, Which};
 use crate::commands::View;
 use crate::commands::catalog::is_id;
 use crate::commands::file_failures::tell_skipped;
@@ -176,23 +176,6 @@ pub(super) fn id_in(text: &str) -> Option<&str> {
 /// Whether a text is an id or a link. `likes` is also a plain word, so it does not count.
 pub(super) fn is_id_or_link(text: &str) -> bool {
     id_in(text.trim()).is_some_and(|id| id != LIKES)
-}
-
-/// Refuses an id as a playlist's name. No command could find the playlist by such a name.
-pub(super) fn check_new_name(verb: &PlaylistVerb) -> Result<(), Failure> {
-    let name = match verb {
-        PlaylistVerb::Create { name, .. }
-        | PlaylistVerb::Save { name, .. }
-        | PlaylistVerb::Rename { name, .. }
-        | PlaylistVerb::Import(ImportArgs { name: Some(name), .. }) => name,
-        _ => return Ok(()),
-    };
-    if !is_id_or_link(name) {
-        return Ok(());
-    }
-    Err(Failure::Usage(text::clean(&format!(
-        "'{name}' is an id, so it can't be a playlist's name; give a name instead, or copy its songs with `jam playlist create NAME ID`"
-    ))))
 }
 
 /// Joins single words that follow each other. Ids and quoted phrases stand alone.
