@@ -234,7 +234,10 @@ pub(crate) fn read_arguments(arguments: &[String]) -> Result<(Options, AnyVerb),
     let line = with_plain_offsets(words);
 
     let matches = command.try_get_matches_from_mut(&line);
-    let read = matches.and_then(|matches| interpret(&matches, AnyVerb::read));
+    let read = matches.and_then(|matches| {
+        volume::VolumeSource::note(&matches);
+        interpret(&matches, AnyVerb::read)
+    });
     read.map_err(|error| Failure::Usage(hints::complaint(&program(None), &error, &command, &line)))
 }
 
