@@ -70,6 +70,13 @@ impl KnownRooms {
         self.rooms.push(KnownRoom { room: room.as_str().to_owned(), name: name.to_owned() });
     }
 
+    /// Takes a name from the rooms that had it. Their codes still work.
+    pub(super) fn forget_name(&mut self, lowercase: &str) {
+        for known in self.rooms.iter_mut().filter(|known| known.name.to_lowercase() == lowercase) {
+            known.name.clear();
+        }
+    }
+
     /// Puts a room before the others, and writes that down. Without a name it keeps the one that it had.
     ///
     /// # Errors

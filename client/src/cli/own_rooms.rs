@@ -2,6 +2,7 @@
 
 use jam_proto::ids::RoomCode;
 use jam_proto::room::Room;
+use jam_proto::rules::Switch;
 use jam_proto::wire::v1 as wire;
 
 use crate::cli::Options;
@@ -10,6 +11,8 @@ use crate::net::connection::ClusterConnection;
 
 /// Each costs a request.
 const CANDIDATES_MAX: usize = 20;
+/// In lower case. It passes to a new room whenever a jam is started, so it is always looked up.
+const PERSONAL_NAME: &str = "my music";
 
 /// Unless `word` is a known room exactly, adds the rooms whose names begin with it and that have the user as a member. A stranger's listed
 /// room must not catch an edit. After a failure the name is simply unknown.
@@ -19,11 +22,18 @@ pub(super) async fn learn(
     known: Option<&mut KnownRooms>,
     word: &str,
 ) -> Option<()> {
-    let (known, user) = (known.filter(|known| !known.is_room(word))?, options.author().ok()?);
+    let known = known?;
+    let user = options.author().ok()?;
+    let word = word.trim().to_lowercase();
+    let means_personal = word == PERSONAL_NAME && user.id().is_some();
+    if known.is_room(&word) && !means_personal {
+        return None;
+    }
+
     let listed = cluster.ask("the rooms", async |node, _| {
         node.rooms().stale_rooms(wire::ListRoomsRequest {}).await
     });
-    let (mut rooms, word) = (listed.await.ok()?.rooms, word.trim().to_lowercase());
+    let mut rooms = listed.await.ok()?.rooms;
     rooms.retain(|room| room.name.to_lowercase().starts_with(&word));
     rooms.sort_by_key(|room| room.name.len());
     for candidate in rooms.iter().take(CANDIDATES_MAX) {
@@ -31,9 +41,17 @@ pub(super) async fn learn(
             node.rooms().stale_status(wire::StatusRequest { room: candidate.code.clone() }).await
         });
         let room = Room::from_wire(&status.await.ok()?.room?).ok()?;
-        if room.members().iter().any(|(member, _)| **member == user) {
-            known.learn(room.code(), room.name());
+        if room.members().iter().all(|(member, _)| **member != user) {
+            continue;
         }
+
+        let is_personal = room.settings().is_on(Switch::Personal) && *room.created_by() == user;
+        if means_personal && is_personal {
+            known.forget_name(&word);
+            known.learn(room.code(), room.name());
+            break;
+        }
+        known.learn(room.code(), room.name());
     }
     Some(())
 }
