@@ -13,6 +13,7 @@ mod defaults;
 mod folder;
 mod founder;
 mod friends;
+mod idle_speaker;
 mod last_backup;
 mod logins;
 mod music;

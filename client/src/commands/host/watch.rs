@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::friends::Presence;
 use super::party::{Link, Party};
-use super::{banner, next_party};
+use super::{banner, idle_speaker, next_party};
 use crate::cli::Options;
 use crate::commands::View;
 use crate::error::Failure;
@@ -68,7 +68,7 @@ impl Watch<'_> {
             node.rooms().list_rooms(wire::ListRoomsRequest {}).await
         });
         let rooms = listed.await?.rooms;
-        let room = rooms.into_iter().find(|it| it.code == room.as_str()).unwrap_or_default();
+        let room = rooms.iter().find(|it| it.code == room.as_str()).cloned().unwrap_or_default();
         if room.code.is_empty() {
             // This fails if the room is closed.
             View::of(&mut self.party.target().await?).await?;
@@ -78,6 +78,7 @@ impl Watch<'_> {
             let view = crate::commands::View::of(&mut self.party.target().await?).await?;
             is_playing = view.room.live().is_some();
         }
+        let has_begun = is_playing && self.awake.is_none();
         if is_playing != self.awake.is_some() {
             self.awake = is_playing.then(Awake::keep);
         }
@@ -89,6 +90,9 @@ impl Watch<'_> {
         let nodes = cluster.status().nodes.iter().filter(|node| node.alive).count();
         let polled = self.presence.poll(&self.party.admin, self.party.folder, nodes).await;
         cluster.extend(user.deadline);
+        if has_begun {
+            idle_speaker::fetch(self.party, &mut cluster, &rooms).await?;
+        }
         polled.and(next_party::recall_speaker(self.party, &mut cluster, self.speaker).await)
     }
 }

@@ -1,0 +1,85 @@
+//! An alarm or a loan may leave this machine's speaker idle in another room. It returns when its
+//! owner starts the party's music.
+
+use jam_proto::wire::v1 as wire;
+
+use super::account::DEVICE;
+use super::party::Party;
+use crate::commands::View;
+use crate::error::Failure;
+use crate::listener::speaker::request_id;
+use crate::net::connection::ClusterConnection;
+
+/// For a party that has just begun to play. `rooms` are those of the owner.
+pub(super) async fn fetch(
+    party: &Party<'_>,
+    cluster: &mut ClusterConnection,
+    rooms: &[wire::RoomSummary],
+) -> Result<(), Failure> {
+    let listing = cluster.ask("your speakers", async |node, _| {
+        node.speakers().list(wire::ListSpeakersRequest {}).await
+    });
+    let list = listing.await?;
+    let Some(speaker) = idle_elsewhere(&list, party.room.as_str(), rooms) else { return Ok(()) };
+
+    let room = View::of(&mut party.target().await?).await?.room;
+    let owner = party.user.author()?;
+    if room.last_action().is_none_or(|last| last.by != owner) {
+        return Ok(());
+    }
+
+    let send = wire::SendSoundRequest {
+        speaker: speaker.id.clone(),
+        room: party.room.to_string(),
+        also: true,
+        request: request_id(),
+        take_over: false,
+    };
+    let sent = cluster.ask("the speaker", async |node, _| node.speakers().send(send.clone()).await);
+    sent.await.map(drop)
+}
+
+/// This machine's speaker, if it plays nothing and no other one of the owner's plays the party.
+fn idle_elsewhere<'a>(
+    list: &'a wire::SpeakerList,
+    party: &str,
+    rooms: &[wire::RoomSummary],
+) -> Option<&'a wire::HouseSpeaker> {
+    let own = list.house.iter().find(|it| it.is_own && it.is_running && it.name == DEVICE)?;
+    let is_in_use = own.is_busy || rooms.iter().any(|room| room.code == own.room && room.playing);
+
+    // In the party's room, the player offers itself.
+    let is_at_party = |row: &wire::Speaker| {
+        row.asked_room == party || row.room == party && (row.sounds || row.house == own.id)
+    };
+    (!is_in_use && !list.speakers.iter().any(is_at_party)).then_some(own)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_speaker_that_nobody_hears_elsewhere_returns_to_a_silent_party() {
+        let host = wire::HouseSpeaker {
+            id: "house-1".into(),
+            name: DEVICE.into(),
+            is_own: true,
+            is_running: true,
+            room: "alarm".into(),
+            ..Default::default()
+        };
+        let returns = |host: &wire::HouseSpeaker, playing, speakers| {
+            let list =
+                wire::SpeakerList { house: vec![host.clone()], speakers, ..Default::default() };
+            let alarm = wire::RoomSummary { code: "alarm".into(), playing, ..Default::default() };
+            idle_elsewhere(&list, "party", &[alarm]).is_some()
+        };
+        let phone = |sounds| wire::Speaker { room: "party".into(), sounds, ..Default::default() };
+
+        assert!(returns(&host, false, vec![phone(false)]));
+        assert!(!returns(&host, false, vec![phone(true)]));
+        assert!(!returns(&host, true, Vec::new()));
+        assert!(!returns(&wire::HouseSpeaker { is_busy: true, ..host }, false, Vec::new()));
+    }
+}
