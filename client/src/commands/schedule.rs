@@ -50,7 +50,13 @@ pub(super) async fn run(
     verb: ScheduleVerb,
     output: Output,
 ) -> Result<(), Failure> {
-    let target = Target::find(options, None).await?;
+    let target = match verb {
+        // An account that has used no room yet sets its alarm in its personal room.
+        ScheduleVerb::Schedule { verb: Some(TimeVerb::Start(_)) } => {
+            Target::find_to_play(options).await?
+        }
+        _ => Target::find(options, None).await?,
+    };
     let room = target.room.to_string();
     let mut editor = Editor { options, target, room, user: options.user()?, output };
     match verb {
@@ -68,15 +74,18 @@ pub(super) struct AtStake {
     /// One for each time, each announcement and the wall's text.
     pub lines: Vec<String>,
     pub has_times: bool,
+    /// It has times that would pass to the next personal room.
+    pub has_alarms: bool,
 }
 
 /// Empty if the user cannot read the schedule.
 pub(super) async fn at_stake(options: &Options, target: &Target) -> AtStake {
     let Some(mut schedule) = peek(options, target).await else { return AtStake::default() };
-    if schedule.keeps_times {
+    let has_alarms = schedule.keeps_times && !schedule.times.is_empty();
+    if has_alarms {
         schedule.times.clear();
     }
-    AtStake { lines: show::lines(&schedule), has_times: !schedule.times.is_empty() }
+    AtStake { lines: show::lines(&schedule), has_times: !schedule.times.is_empty(), has_alarms }
 }
 
 /// What to tell an owner once they have handed the room over. They cannot read its times afterwards.

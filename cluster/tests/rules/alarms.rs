@@ -39,16 +39,14 @@ impl Home {
 
     async fn speaker(&self, device: &Jam, name: &str, flags: &str) -> Running {
         let speaker = device.spawn(&format!("--json listen --headless --output virtual {flags}"));
-        self.wait_for_speaker(name, |row| row["house"]["running"] == true).await;
-        speaker
-    }
-
-    async fn wait_for_speaker(&self, name: &str, is_so: impl Fn(&Value) -> bool) {
         wait(name, async || {
             let rows = self.ann.lines("speakers").await;
-            rows.iter().any(|row| row["name"] == name && is_so(row)).then_some(())
+            rows.iter()
+                .any(|row| row["name"] == name && row["house"]["running"] == true)
+                .then_some(())
         })
         .await;
+        speaker
     }
 
     /// Saves a start for the next minute but one. Returns when that is due, in Unix seconds.
@@ -88,8 +86,11 @@ async fn a_speaker_that_returns_within_ten_minutes_plays_the_alarm() {
     let due = home.set_alarm("--on Bedroom").await;
 
     drop(speaker);
-    home.wait_for_speaker("Bedroom", |row| row["house"]["running"] == false).await;
-    home.ann.expect_shown("schedule", "time 1 can't play on Bedroom, which is not running").await;
+    wait("a warning", async || {
+        let shown = home.ann.typed("schedule").await;
+        shown.contains("time 1 can't play on Bedroom, which is not running").then_some(())
+    })
+    .await;
 
     // By then the room has paused, because nobody listens.
     home.sleep_until(due + 70).await;
@@ -111,6 +112,18 @@ async fn a_start_without_a_speaker_wakes_jam_host_from_a_paused_loan() {
     bob.all(&["create Mine", "here --on 'jam host' --take-over"]).await;
 
     let due = home.set_alarm("").await;
+    home.sleep_until(due).await;
+    home.expect_heard().await;
+}
+
+#[tokio::test(start_paused = true, flavor = "local")]
+async fn an_alarm_wakes_a_silent_speaker_that_has_lost_its_room_to_a_jam() {
+    let home = Home::start().await;
+    let due = home.set_alarm("").await;
+    let bedroom = home.device("Bedroom").await;
+    let _speaker = home.speaker(&bedroom, "Bedroom", "--silent").await;
+    home.ann.all(&["rename Jam", "room personal off", "close Jam", "use 'My music'"]).await;
+
     home.sleep_until(due).await;
     home.expect_heard().await;
 }
@@ -148,17 +161,18 @@ async fn a_handover_warns_both_owners_and_the_new_one_takes_the_time_over() {
 async fn alarms_stay_with_their_owner_through_a_jam_and_a_closed_personal_room() {
     let home = Home::start().await;
     let ann = &home.ann;
-    ann.done("play --all").await;
     home.set_alarm("").await;
     let alarms = ann.done("schedule").await["times"].clone();
 
-    ann.all(&["rename Jam", "room personal off"]).await;
+    let phone = home.device("Phone").await;
+    phone.all(&["use 'My music'", "rename Jam", "room personal off"]).await;
     assert_eq!(ann.done("schedule --room Jam").await["times"], Value::Array(Vec::new()));
-    ann.done("close Jam").await;
+    assert_eq!(ann.done("schedule --room 'My music'").await["times"], alarms);
+    phone.done("close Jam").await;
     assert_eq!(ann.done("schedule --room 'My music'").await["times"], alarms);
 
     let said = ann.typed("close 'My music'").await;
-    assert!(!said.contains("deleted"), "{said}");
+    assert!(said.contains("your alarms stay") && !said.contains("deleted"), "{said}");
     assert_eq!(ann.done("schedule --room 'My music'").await["times"], alarms);
 }
 
@@ -169,4 +183,12 @@ async fn the_schedule_shows_the_present_name_of_a_playlist() {
     home.ann.all(&commands).await;
     home.ann.done("playlist rename Calm Quiet").await;
     assert_eq!(home.ann.done("schedule").await["times"][0]["list_title"], "Quiet");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_time_warns_of_a_station_that_the_node_may_not_fetch() {
+    let home = Home::start().await;
+    home.ann.all(&["create Bar", "station add http://127.0.0.1:9/jazz Jazz"]).await;
+    let said = home.ann.typed("schedule start 7:00 Jazz --zone UTC").await;
+    assert!(said.contains("time 1 can't fire") && said.contains("--allow-fetch"), "{said}");
 }

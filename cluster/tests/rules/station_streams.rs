@@ -260,6 +260,7 @@ async fn an_alarm_starts_a_station_and_is_reported_if_that_stays_down() {
     let waiting = show().await.expect("the schedule");
     assert_eq!((waiting.next_time, waiting.next_due_unix), (1, due));
 
+    let _listener = listen(&at(&cluster, 1), &room, 1);
     cluster.set_date(due as u64 + 11 * 60);
     let fired = wait("the second alarm", async || {
         show().await.ok().filter(|it| it.times[1].fired_unix > 0)

@@ -133,6 +133,9 @@ impl Editor<'_> {
         let settled = self.send("close", &Command::Close).await?;
         self.target.closed();
         self.show(&settled, format!("closed the room {}", self.target.room));
+        if schedule.has_alarms {
+            self.output.remark("your alarms stay; `jam schedule --room 'My music'` shows them");
+        }
         if !asks && !schedule.lines.is_empty() {
             self.output.warn("its schedule was deleted too; set again what you still need:");
             schedule.lines.iter().for_each(|line| self.output.warn(line));

@@ -44,7 +44,8 @@ pub(super) fn all(schedule: &RoomSchedule, output: Output) {
 pub(super) fn warnings(time: &WeeklyTime, schedule: &RoomSchedule) -> Vec<String> {
     let id = time.id;
     if schedule.without_music.contains(&id) {
-        return vec![format!("the music of time {id} is gone; remove the time, and set a new one")];
+        let advice = "remove the time, and set a new one, or see `jam playlist deleted`";
+        return vec![format!("the music of time {id} is gone; {advice}")];
     }
 
     let own = schedule.warnings.iter().filter(|warning| warning.time == id);

@@ -42,8 +42,9 @@ impl Jam {
     }
 
     /// Logs what the leader sees, if the leader would.
-    fn see(&mut self, late_secs: i64, playing: u32) {
-        let seen = log::FollowStart { due_unix: DUE, has_listeners: playing > 0, playing };
+    fn see(&mut self, late_secs: i64, listeners: u32) {
+        let playing = if self.room().is_playing() { listeners } else { 0 };
+        let seen = log::FollowStart { due_unix: DUE, has_listeners: listeners > 0, playing };
         if self.shard.changes_open_start(&code(), &seen, DUE + late_secs) {
             assert_eq!(self.schedule(NODE, Kind::FollowStart(seen), DUE + late_secs), Ok(()));
         }
@@ -81,7 +82,9 @@ fn a_start_that_nobody_plays_is_missed_until_somebody_does() {
 
     jam.pause_unheard();
     jam.see(300, 1);
-    assert!(jam.room().is_playing() && jam.misses().is_empty() && !jam.is_start_open());
+    assert!(jam.room().is_playing());
+    jam.see(301, 1);
+    assert!(jam.misses().is_empty() && !jam.is_start_open());
     assert_eq!(jam.fired_unix(), DUE);
 }
 

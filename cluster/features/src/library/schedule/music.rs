@@ -1,5 +1,7 @@
 //! What a weekly time starts: a list of the library, a saved station, or the daily mix.
 
+use std::time::Duration;
+
 use jam_engine::error::api_error::ApiError;
 use jam_fetch::{Fetcher, address};
 use jam_proto::author::Author;
@@ -12,12 +14,16 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ChangeOrder;
 use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::v1::WeeklyTime;
+use tokio::time::timeout;
 use tonic::Code;
 
 use crate::library::fetching::refusal;
 use crate::library::queueing::Queueing;
 use crate::library::radio::Recommender;
 use crate::library::stations::probe;
+
+/// A slow name server must not hold up the list of times.
+const LOOKUP_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Cheap to clone.
 #[derive(Clone)]
@@ -55,6 +61,16 @@ impl ScheduledMusic {
             time.list_title = self.queueing.scheduled_title(code, by, time).await?;
         }
         Ok(())
+    }
+
+    /// Why this node may not fetch a time's station, if that is known without connecting to it.
+    pub(super) async fn station_refusal(&self, by: &Author, time: &WeeklyTime) -> Option<String> {
+        let state = self.queueing.changes.group.read(Shard::clone);
+        let station = state.scheduled_station(time, by).ok()??;
+        let url = address::parse(&station.url).ok()?;
+
+        let error = timeout(LOOKUP_TIMEOUT, self.fetcher.check(&url)).await.ok()?.err()?;
+        (!error.is_temporary()).then(|| error.to_string())
     }
 
     /// Commits the operation that `op` makes of the start of a list, or of none for a station. `seed` decides a shuffle.

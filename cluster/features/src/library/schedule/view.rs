@@ -58,19 +58,27 @@ impl ScheduleService {
         if time.list.is_empty() {
             return;
         }
-        let Err(error) = self.music.resolve(code, by, time).await else { return };
-        if time.off || is_temporary(&error) {
+        let resolved = self.music.resolve(code, by, time).await;
+        if time.off {
             return;
         }
 
         let mut warning = wire::TimeWarning { time: time.id, ..Default::default() };
-        if error.code() == ErrorCode::ItemUnknown {
-            view.without_music.push(time.id);
-            warning.text = "can't fire, because its music is gone".to_owned();
-        } else {
-            // A folder that is offline may return in time.
-            warning.partly = error.code() == ErrorCode::NotCopied;
-            warning.text = format!("can't start its music now: {error}");
+        match resolved {
+            Ok(()) => {
+                let Some(refusal) = self.music.station_refusal(by, time).await else { return };
+                warning.text = format!("can't fire, because {refusal}");
+            }
+            Err(error) if is_temporary(&error) => return,
+            Err(error) if error.code() == ErrorCode::ItemUnknown => {
+                view.without_music.push(time.id);
+                "can't fire, because its music is gone".clone_into(&mut warning.text);
+            }
+            Err(error) => {
+                // A folder that is offline may return in time.
+                warning.partly = error.code() == ErrorCode::NotCopied;
+                warning.text = format!("can't start its music now: {error}");
+            }
         }
         view.warnings.push(warning);
     }

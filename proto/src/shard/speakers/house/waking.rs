@@ -1,5 +1,7 @@
 //! What a scheduled start needs to know of a person's speakers.
 
+use std::cmp::Reverse;
+
 use crate::command::Rejection;
 use crate::ids::{DeviceId, PersonId, RoomCode};
 use crate::room::Room;
@@ -9,6 +11,15 @@ use crate::wire::v1::Speaker;
 
 /// The name of the login that `jam host` makes for itself, and so of its speaker.
 const HOST: &str = "jam host";
+
+/// What speaks for waking a speaker, the most important first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    is_in_room: bool,
+    is_host: bool,
+    /// It was not started with `--silent`.
+    volunteers: bool,
+}
 
 impl Shard {
     /// A house speaker's row, if it is running.
@@ -30,27 +41,33 @@ impl Shard {
         device.is_none_or(|device| self.people.of_device(device).is_none())
     }
 
-    /// The running speakers of an owner that a start may wake without naming them: first those
-    /// that wait in its room, and then `jam host`.
+    /// The running speakers of an owner that a start may wake without naming them, in the order in
+    /// which it tries them.
     pub(in crate::shard) fn wakeable_speakers(
         &self,
         owner: PersonId,
         code: &RoomCode,
     ) -> impl Iterator<Item = &StoredHouseSpeaker> {
-        let mut in_room = Vec::new();
-        let mut host = None;
+        let mut found = Vec::new();
         for record in self.speakers.house.usable_by(owner) {
             let Some(row) = self.house_row(record) else { continue };
-            if record.owner_id() != owner || row.is_bridge || row.stays_silent {
+            if record.owner_id() != owner || row.is_bridge {
                 continue;
             }
-            if row.room == code.as_str() {
-                in_room.push(record);
-            } else if record.name == HOST {
-                host = Some(record);
+
+            let rank = Rank {
+                is_in_room: row.room == code.as_str(),
+                is_host: record.name == HOST,
+                volunteers: !row.stays_silent,
+            };
+            let has_no_room = self.entered_room(Some(record.holder()), &row.room).is_err();
+            if rank.is_in_room || rank.is_host || has_no_room {
+                found.push((record, rank));
             }
         }
-        in_room.into_iter().chain(host)
+
+        found.sort_by_key(|(_, rank)| Reverse(*rank));
+        found.into_iter().map(|(record, _)| record)
     }
 
     /// Whether a start in this room would interrupt nothing by taking a speaker.
