@@ -88,7 +88,7 @@ pub(super) async fn at_stake(options: &Options, target: &Target) -> AtStake {
     AtStake { lines: show::lines(&schedule), has_times: !schedule.times.is_empty(), has_alarms }
 }
 
-/// What to tell an owner once they have handed the room over. They cannot read its times afterwards.
+/// What to tell an owner who hands the room over. They cannot read its times afterwards.
 pub(super) async fn handover_warning(options: &Options, target: &Target) -> Option<String> {
     let schedule = peek(options, target).await?;
     let first = schedule.times.iter().find(|time| !time.off)?;

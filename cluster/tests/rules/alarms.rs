@@ -1,4 +1,4 @@
-//! Alarms in a household with real players: who is woken, what is reported, and what outlasts a room.
+//! Alarms with real players: who is woken, what is reported, and what outlasts a room.
 
 use std::time::Duration;
 

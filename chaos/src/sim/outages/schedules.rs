@@ -85,7 +85,7 @@ pub(super) fn simulate(seed: u64) -> Result<String> {
     })
 }
 
-/// Sets the nodes' wall clocks to so long before a time. Returns the true time at which that is due.
+/// Sets the nodes' wall clocks to so long before a time. Returns the true time when it is due.
 fn set_date_before(scene: &Scene, due_unix: u64, before: Duration) -> Result<i64> {
     let date = Duration::from_secs(due_unix) - before;
     for machine in scene.nodes.iter().map(|node| node.machine()) {

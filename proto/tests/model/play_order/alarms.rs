@@ -1,4 +1,4 @@
-//! From level 19, a start is heard or reported, and a schedule loses no request and no announcement.
+//! From level 19, a start is heard or reported, and loses no request or announcement.
 
 use jam_proto::command::Command;
 use jam_proto::level::FeatureLevel;

@@ -2,6 +2,9 @@
 //!
 //! No error repeats a key, because a user may give the secret one by mistake.
 
+#[cfg(test)]
+pub(in crate::commands) mod test_keys;
+
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
@@ -181,27 +184,6 @@ pub(in crate::commands) fn encrypted_name(path: &Path) -> PathBuf {
 
 pub(super) fn at(path: &Path, error: io::Error) -> BackupError {
     BackupError::File { path: path.to_owned(), flaw: Flaw::Io(error) }
-}
-
-/// Key pairs that `age-keygen` made for tests.
-#[cfg(test)]
-pub(in crate::commands) mod test_keys {
-    use super::SecretKeys;
-
-    pub const PUBLIC: &str = "age10tavsl90ct52sq2w0tp4mq7agtvawvgzje739g97y3y8c766cdvq2thzfz";
-    pub const SECRET: &str =
-        "AGE-SECRET-KEY-17GM2CYXAH693N26PZR2Q6RHSR22XNN8VZKQQXCVJT3NZJZR4AQQSNTRJ8V";
-    pub const OTHER_PUBLIC: &str = "age1dklx39gj62jz87ywz459meurcy20tfm92sfdj4p8k48d4cufkv4sgfrrax";
-    pub const OTHER_SECRET: &str =
-        "AGE-SECRET-KEY-1TENY65CAYGYUR9RE8J9MKCUMFZVP9ZQMD6D4JPYRVF6SZC9CYVDQ76R2T9";
-
-    /// As `--identity` reads a file with these lines.
-    pub fn identity(secrets: &[&str]) -> SecretKeys {
-        let home = tempfile::tempdir().expect("a folder");
-        let file = home.path().join("key");
-        std::fs::write(&file, secrets.join("\n")).expect("a file");
-        SecretKeys::read(Some(file.as_path())).expect("keys")
-    }
 }
 
 #[cfg(test)]
