@@ -4,6 +4,7 @@
 //!
 //! Every other dozen of seeds simulates a [`household`] instead.
 
+mod case;
 mod household;
 mod people;
 mod speaker;

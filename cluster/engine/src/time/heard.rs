@@ -5,12 +5,13 @@ use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1::Listener;
 
 use crate::time::clock::FAILOVER_MAX;
-use crate::time::presence::NO_DEVICE;
 
 /// While a room plays, a leader commits the time at least this often.
 pub(super) const MARKED_WITHIN: Flicks = Flicks::from_secs(12);
 /// A listener fetches this many songs ahead, including the current one.
 const SONGS_AHEAD: usize = 4;
+/// The device that `--output none` reports, in every release.
+pub(super) const NO_DEVICE: &str = "no sound";
 
 /// What a listener reports when it returns after an outage.
 #[derive(Clone, Copy, Debug)]

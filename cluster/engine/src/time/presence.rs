@@ -26,9 +26,8 @@ use tokio::time::Instant;
 pub use self::edges::EdgeListeners;
 pub use self::outbox::Outbox;
 use self::room::{DirectListener, RoomPresence, SAMPLE_SITES, person_key};
+use crate::time::heard::NO_DEVICE;
 
-/// The device that `--output none` reports, in every release.
-pub(super) const NO_DEVICE: &str = "no sound";
 /// A listener that has not reported for this long is dropped.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A room's status lists this many listeners, and counts the others.

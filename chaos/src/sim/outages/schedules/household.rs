@@ -2,106 +2,22 @@
 //! may have a new owner, and the leader may die.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use jam_proto::ids::{RoomCode, TrackId};
+use jam_proto::ids::TrackId;
 use jam_proto::shard::Shard;
 
 use super::super::{Scene, audience};
+use super::case::{Case, DUE_UNIX, Home};
 use super::{people, set_date_before, speaker};
-use crate::history::seed::Stream;
 use crate::promises::schedules::Start;
 use crate::sim::plan::{Fault, FaultKind, OFFICE, listener_name};
 
-/// 07:00 UTC on a day of 2030.
-pub(super) const DUE_UNIX: u64 = 1_901_170_800;
 /// Enough to set the household up, and for the cluster to notice that a speaker has gone.
 const DUE_AFTER: Duration = Duration::from_secs(25);
 /// A start that nobody plays is reported after 20 s, and an election may come before that.
 const SETTLE_SECS: f64 = 30.0;
-
-/// What a seed draws.
-#[derive(Clone, Debug)]
-pub(super) struct Case {
-    pub nodes: u64,
-    /// Otherwise the alarm has to wake `jam host`.
-    pub names_speaker: bool,
-    pub loan: Loan,
-    pub requests: usize,
-    /// The last song puts all requests but the current one aside.
-    pub calls_last_song: bool,
-    pub hands_over: bool,
-    /// Seconds after the time is due, as are the next two.
-    pub speaker_leaves: Option<f64>,
-    pub speaker_returns: Option<f64>,
-    pub leader_dies: Option<f64>,
-}
-
-/// What a housemate does with the speaker before the alarm.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Loan {
-    None,
-    Paused,
-    Playing,
-}
-
-impl Case {
-    fn draw(seed: u64) -> Self {
-        let mut draws = Stream::new(seed, "household");
-        let nodes = if draws.one_in(2) { 3 } else { 1 };
-        // Within six seconds of the time, the cluster still lists the speaker.
-        let speaker_leaves = draws.one_in(2).then(|| -1.0 - draws.below(10) as f64);
-        let returns = speaker_leaves.is_some() && !draws.one_in(3);
-        let loses_leader = nodes == 3 && draws.one_in(2);
-        Self {
-            nodes,
-            names_speaker: draws.one_in(2),
-            loan: [Loan::None, Loan::Paused, Loan::Playing][(seed % 3) as usize],
-            requests: draws.below(4) as usize,
-            calls_last_song: draws.one_in(2),
-            hands_over: seed % 12 == 11,
-            speaker_leaves,
-            speaker_returns: returns.then(|| draws.within(1..=80) as f64),
-            leader_dies: loses_leader.then(|| draws.within(-2_000..=3_000) as f64 / 1e3),
-        }
-    }
-
-    /// Whether nothing keeps the alarm from its speaker.
-    fn can_be_heard(&self) -> bool {
-        let is_gone = self.speaker_leaves.is_some() && self.speaker_returns.is_none();
-        // A restart ends a loan, and the owner's time takes a speaker that it names.
-        let is_busy =
-            self.loan == Loan::Playing && !self.names_speaker && self.speaker_leaves.is_none();
-        !is_gone && !is_busy && !self.hands_over
-    }
-}
-
-/// What the household's machines and the run share.
-#[derive(Clone)]
-pub(super) struct Home {
-    pub room: RoomCode,
-    facts: Arc<Mutex<Facts>>,
-}
-
-#[derive(Default)]
-pub(super) struct Facts {
-    /// The access token of the speaker's owner, once she has one.
-    pub token: Option<String>,
-    pub requests: Vec<TrackId>,
-    pub is_set_up: bool,
-    /// The speaker has taken the sound of the alarm's room.
-    pub has_sound: bool,
-    /// By the newest state of any node. A real player would learn it from its room's events.
-    pub has_music: bool,
-}
-
-impl Home {
-    pub fn facts(&self) -> MutexGuard<'_, Facts> {
-        self.facts.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
 
 pub(super) fn simulate(seed: u64) -> Result<String> {
     let case = Case::draw(seed);
@@ -163,7 +79,7 @@ struct Run {
 impl Run {
     fn start(mut scene: Scene, case: &Case) -> Result<Self> {
         let due_ns = set_date_before(&scene, DUE_UNIX, DUE_AFTER)?;
-        let home = Home { room: scene.context.rooms[1].clone(), facts: Arc::default() };
+        let home = Home::new(scene.context.rooms[1].clone());
         let world = scene.hosts.machine(OFFICE).world();
         let set_up = people::set_up(world, scene.context.clone(), case.clone(), home.clone());
         scene.hosts.start(OFFICE, set_up)?;

@@ -23,7 +23,7 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 
-use super::household::{Case, DUE_UNIX, Home, Loan};
+use super::case::{Case, DUE_UNIX, Home, Loan};
 use crate::coded_noise::{position_coded, wav};
 use crate::history::seed::Stream;
 use crate::workload::guest::invitation;

@@ -12,7 +12,7 @@ use jam_world::World;
 use tokio::sync::mpsc::unbounded_channel;
 use tokio::time::sleep;
 
-use super::household::Home;
+use super::case::Home;
 use super::people::{Node, Person};
 use crate::workload::WorkloadContext;
 
