@@ -147,6 +147,7 @@ function ofEntries(entries, offset, total, firstMs) {
     wall_text: '',
     missed_times: 0,
     last_miss: null,
+    played: [],
     isWhole: false,
   };
 }
