@@ -102,31 +102,6 @@ test('she saves a filter as a smart playlist, and edits its rules', async () => 
   await tab.lists('#entries', [titles[3]]);
 });
 
-test('she deletes a playlist, gets it back in two ways, and erases it', async () => {
-  const remove = async () => {
-    await tab.says('h1', 'Keepers');
-    await tab.choose('More', 'Delete', '#view .hero');
-    await tab.says('dialog', 'You can restore it for 30 days.');
-    await tab.tap('#confirm');
-    await tab.lists('#deleted-playlists', ['Keepers']);
-  };
-  await remove();
-  await tab.tap('#undo');
-  await tab.lists('#entries', [titles[3]]);
-
-  await remove();
-  await tab.audit('deleted playlists');
-  await tab.tap('#deleted-playlists button', 'Restore');
-  await tab.lacks('#deleted-playlists');
-  await tab.tap('.shortlist a', 'Keepers');
-
-  await remove();
-  await tab.tap('#deleted-playlists button', 'Erase');
-  await tab.tap('#confirm');
-  await tab.says('#toast', 'Erased Keepers');
-  assert.equal((await tab.rpc('Trash/List')).total, 0);
-});
-
 test('an artist has a biography, genres and followers', async () => {
   const [song] = (await tab.rpc('Playlists/Show', { playlist: 'likes' })).entries;
   const [artist] = song.song.artists;
@@ -151,5 +126,31 @@ test('all of it is there after a crash of the node', async () => {
   await tab.lists('#entries', titles.slice(2, 4));
   await tab.tap('.shortlist a', 'Keepers');
   await tab.lists('#entries', [titles[3]]);
+  assert.deepEqual(tab.problems, []);
+});
+
+test('she deletes a playlist, gets it back in two ways, and erases it', async () => {
+  const remove = async () => {
+    await tab.says('h1', 'Keepers');
+    await tab.choose('More', 'Delete', '#view .hero');
+    await tab.says('dialog', 'You can restore it for 30 days.');
+    await tab.tap('#confirm');
+    await tab.lists('#deleted-playlists', ['Keepers']);
+  };
+  await remove();
+  await tab.tap('#undo');
+  await tab.lists('#entries', [titles[3]]);
+
+  await remove();
+  await tab.audit('deleted playlists');
+  await tab.tap('#deleted-playlists button', 'Restore');
+  await tab.lacks('#deleted-playlists');
+  await tab.tap('.shortlist a', 'Keepers');
+
+  await remove();
+  await tab.tap('#deleted-playlists button', 'Erase');
+  await tab.tap('#confirm');
+  await tab.says('#toast', 'Erased Keepers');
+  assert.equal((await tab.rpc('Trash/List')).total, 0);
   assert.deepEqual(tab.problems, []);
 });
