@@ -8,6 +8,7 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use jam_world::World;
 
+use crate::cli::volume::VolumeSource;
 use crate::error::Failure;
 use crate::print::output::Output;
 use crate::surroundings::Simulated;
@@ -31,7 +32,8 @@ impl Invocation {
 
     /// Runs `jam` with these arguments, and returns its exit code.
     pub async fn run(&self, arguments: &[String]) -> u8 {
-        self.0.clone().run(run_command(arguments).boxed_local()).await
+        let command = VolumeSource::apart(run_command(arguments).boxed_local());
+        self.0.clone().run(command).await
     }
 
     /// What it has written to standard output so far.
