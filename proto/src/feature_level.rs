@@ -66,7 +66,8 @@ impl FeatureLevel {
     /// The last song follows an announcement that is playing, and the events of a weekly time name the schedule. A time may
     /// start a station or a daily mix, and one that closes a room takes effect however late.
     pub const SCHEDULED: Self = Self(18);
-    /// A start counts as fired once somebody hears it, and a schedule loses no request. Live sound pauses as a song does.
+    /// A start counts as fired once somebody hears it, and a schedule loses no request. Live
+    /// sound pauses as a song does.
     pub const ALARMS: Self = Self(19);
     /// A deleted playlist is kept for 30 days.
     pub const TRASH: Self = Self(19);

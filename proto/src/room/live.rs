@@ -29,7 +29,8 @@ impl Room {
         self.is_playing() || self.live().is_some_and(|live| live.hold.is_none())
     }
 
-    /// Whether the room is paused when nobody listens, below feature level 19. From then on, a pipe or a capture is too.
+    /// Whether the room is paused when nobody listens, below feature level 19. From then on, a
+    /// pipe or a capture is too.
     pub fn needs_listeners(&self) -> bool {
         self.is_sounding() && self.live().is_none_or(|live| live.kind == Kind::Station)
     }

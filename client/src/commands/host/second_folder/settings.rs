@@ -42,7 +42,8 @@ pub(in crate::commands::host) fn check_key(args: &HostArgs) -> Result<(), Failur
     }
 }
 
-/// Saves the flags, if any were given. Each keeps its last value otherwise, so a new folder stays encrypted.
+/// Saves the flags, if any were given. Each keeps its last value otherwise, so a new folder stays
+/// encrypted.
 pub(in crate::commands::host) async fn configure(
     local: &Options,
     args: &HostArgs,

@@ -63,7 +63,8 @@ impl Shard {
         requests.into_iter().filter(|row| row.by.is_announcement()).collect()
     }
 
-    /// Brings back the announcements that a clear has just removed. Undoing it then leaves them out.
+    /// Brings back the announcements that a clear has just removed. Undoing it then leaves them
+    /// out.
     pub(in crate::shard::features) fn keep_announcements(
         &mut self,
         rows: Vec<Row>,

@@ -67,8 +67,8 @@ fn find(house: &[HouseSpeaker], asked: &ScheduledSpeaker) -> Result<ScheduledSpe
     Err(Rejection::other(ErrorCode::Invalid, message))
 }
 
-/// Below [`FeatureLevel::ALARMS`](crate::level::FeatureLevel::ALARMS): sends the room to each speaker that can take it.
-/// Returns why the others cannot.
+/// Below [`FeatureLevel::ALARMS`](crate::level::FeatureLevel::ALARMS): sends the room to each
+/// speaker that can take it. Returns why the others cannot.
 pub(super) fn send_all(
     shard: &mut Shard,
     time: &WeeklyTime,
