@@ -27,7 +27,7 @@ jobs:
 
   native:
     uses: ./.github/workflows/native.yml
-    with: { profile: dist }
+    with: { profile: release }
 
   draft:
     needs: [linux, native]

@@ -1,6 +1,7 @@
 # jamd and jam in one image. From the top of the tree:
 #   docker build -f scripts/package.d/Dockerfile -t localhost/jam .
 # To take the programs from an unpacked release instead of compiling them, add: --build-context programs=FOLDER
+# To compile sooner and in less memory, for a slower node, add: --build-arg PROFILE=dist
 ARG BASE=docker.io/library/debian:bookworm-slim
 
 FROM docker.io/library/rust:1-bookworm AS build
@@ -8,9 +9,12 @@ RUN apt-get update && apt-get install -y --no-install-recommends libasound2-dev 
 WORKDIR /src
 COPY . .
 ARG JAM_COMMIT
+ARG PROFILE=release
+# One program after the other, because each needs much memory to compile.
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target,sharing=locked \
-    cargo build --locked --profile dist -p jam-cluster -p jam-client --bins \
-    && install -Ds -t /out/bin target/dist/jamd target/dist/jam
+    cargo build --locked --profile "$PROFILE" -p jam-cluster -p jam-client --bin jam \
+    && cargo build --locked --profile "$PROFILE" -p jam-cluster -p jam-client --bin jamd \
+    && install -Ds -t /out/bin "target/$PROFILE/jamd" "target/$PROFILE/jam"
 
 FROM scratch AS programs
 COPY --from=build /out /
