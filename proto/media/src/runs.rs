@@ -1,6 +1,6 @@
 //! Decodes a whole song in runs of packets, several at one time, while its sound is measured in order beside it.
 //!
-//! Each run has a decoder of its own, which first hears the packets before it that it needs ([`Preroll`]). How long a run is depends on
+//! Each run starts with a reset decoder, which first hears the packets before it that it needs ([`Preroll`]). How long a run is depends on
 //! the song alone, so what is found is the same on any number of cores. The one who reads the packets, the decoders and the one who
 //! measures are threads, and none is ahead of the next by more than some runs: each has a megabyte of sound.
 
@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, Scope};
 
 use symphonia::core::codecs::audio::AudioCodecParameters;
+use symphonia::core::codecs::audio::well_known::CODEC_ID_VORBIS;
 
 use crate::Refusal;
 use crate::demux::PositionedPacket;
@@ -204,7 +205,7 @@ impl Runs<'_> {
             self.is_over = true;
         } else if is_large {
             // A packet may have 64 MiB: of these there is one at a time.
-            let _ = give.send(run.decode(self.params));
+            let _ = give.send(run.decode(self.params, &mut None));
         } else {
             self.is_over = self.jobs.send(Job { run, give }).is_err();
         }
@@ -216,21 +217,27 @@ fn weight(placed: &PositionedPacket) -> usize {
 }
 
 fn decode(params: &AudioCodecParameters, jobs: &Mutex<Receiver<Job>>) {
+    let mut reusable = None;
     loop {
         // The lock is held while the next one is waited for, and never while one is decoded.
         let job = jobs.lock().unwrap_or_else(PoisonError::into_inner).recv();
         let Ok(Job { run, give }) = job else { return };
         // The parsers read what strangers send. A panic in one of them is for the one who measures to pass on; the others go on until then.
-        if let Ok(decoded) = catch_unwind(AssertUnwindSafe(|| run.decode(params))) {
+        if let Ok(decoded) = catch_unwind(AssertUnwindSafe(|| run.decode(params, &mut reusable))) {
             let _ = give.send(decoded);
         }
     }
 }
 
 impl Run {
-    fn decode(mut self, params: &AudioCodecParameters) -> Decoded {
-        let mut packet_decoder =
-            PacketDecoder::new(params).expect("one was made before").like(self.spec);
+    /// `reusable` holds the decoder of an earlier run, if that is as good as a new one.
+    fn decode(
+        mut self,
+        params: &AudioCodecParameters,
+        reusable: &mut Option<PacketDecoder>,
+    ) -> Decoded {
+        let new_decoder = || PacketDecoder::new(params).expect("one was made before");
+        let mut packet_decoder = reusable.take().unwrap_or_else(new_decoder).like(self.spec);
         let mut passed_over = Vec::new();
         for placed in &self.before {
             passed_over.clear();
@@ -253,7 +260,16 @@ impl Run {
             }
             end = Some(placed.start + placed.frames);
         }
-        Decoded { spec: packet_decoder.spec(), packets: self.packets.len() as u64, ..out }
+        out.spec = packet_decoder.spec();
+        out.packets = self.packets.len() as u64;
+
+        // A Vorbis decoder is slow to make, because of its codebooks, and a reset clears all of its
+        // state. Others are cheap, and a reset may keep some state, such as a noise generator's.
+        if params.codec == CODEC_ID_VORBIS {
+            packet_decoder.reset();
+            *reusable = Some(packet_decoder);
+        }
+        out
     }
 }
 
