@@ -127,6 +127,30 @@ async fn songs_without_tags_become_similar_by_their_sound() {
     assert_eq!(host.row(&similar).await["reason"], "Similar tempo and sound");
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_song_that_a_list_has_queued_is_analyzed_once_it_is_the_current_one() {
+    let party = Party::start(1, SHORT_SECS).await;
+    let host = &party.host;
+    for (title, genre, period) in [("Low", "", 100), ("Bright", "Drone", 4), ("Deep", "Drone", 96)]
+    {
+        party.music.write(format!("{title}.wav"), &sawtooth([title, "", genre], 20, period));
+    }
+    host.text("library scan --wait").await;
+    let low = party.id("Low").await;
+    let similar = format!("similar {low} --limit 1");
+
+    // The genre is the list, and the other song is a request.
+    host.all(&["play --find Drone", "pause", &format!("add --item {low}")]).await;
+    assert_eq!(column(&party.queue_of(3).await, "title"), ["Bright", "Low", "Deep"]);
+    sleep(Duration::from_secs(60)).await;
+    assert_eq!(host.rows(&similar).await, Vec::<Value>::new());
+
+    host.all(&["skip", "skip"]).await;
+    wait("the analysis", async || (host.column("title", &similar).await == ["Deep"]).then_some(()))
+        .await;
+    assert_eq!(host.row(&similar).await["reason"], "Similar tempo and sound");
+}
+
 #[tokio::test(flavor = "local", start_paused = true)]
 async fn autoplay_takes_turns_among_the_people_who_are_present() {
     let party = Party::start(1, SHORT_SECS).await;

@@ -1,12 +1,18 @@
 //! The leader measures the tempo and timbre of songs that have a copy, one at a time, on a thread of low priority.
+//!
+//! That costs about as much as copying the song. A list copies half an hour of music at once, so
+//! each of its songs is analyzed only when it starts to play or leaves the queue.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_media::{Decoder, Refusal};
 use jam_proto::ids::TrackId;
+use jam_proto::order::RowId;
 use jam_proto::shard::Shard;
+use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::SetFeatures;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::v1::Track;
@@ -28,11 +34,31 @@ pub struct AnalyzeSongs {
     /// The library's revision at the last search. A song that failed is tried again after the next change.
     searched: u64,
     pending: Vec<TrackId>,
+    /// Songs that a list has queued ahead.
+    postponed: Vec<TrackId>,
 }
 
 impl AnalyzeSongs {
     pub fn new(changes: Changes, blobs: Arc<Blobs>) -> Self {
-        Self { changes, blobs, searched: 0, pending: Vec::new() }
+        Self { changes, blobs, searched: 0, pending: Vec::new(), postponed: Vec::new() }
+    }
+
+    /// Sorts the songs that lack an analysis into pending and postponed ones.
+    async fn search(&mut self, state: Shard, now: SharedTime) {
+        let revision = state.library().revision();
+        let has_changed = self.searched != revision;
+        if !has_changed && self.postponed.is_empty() {
+            return;
+        }
+        self.searched = revision;
+
+        let postponed = std::mem::take(&mut self.postponed);
+        let search = move || -> (Vec<TrackId>, Vec<TrackId>) {
+            let songs = if has_changed { unanalyzed(&state) } else { postponed };
+            let ahead = queued_ahead(&state, now);
+            songs.into_iter().partition(|song| ahead.contains(song))
+        };
+        (self.postponed, self.pending) = self.changes.compute(search).await.unwrap_or_default();
     }
 
     async fn analyze(&self, id: TrackId, track: Track) -> anyhow::Result<()> {
@@ -60,10 +86,8 @@ impl Job for AnalyzeSongs {
             if let Err(error) = self.analyze(id, track).await {
                 tracing::debug!(song = %id, %error, "could not analyze a song");
             }
-        } else if self.searched != state.library().revision() {
-            self.searched = state.library().revision();
-            self.pending =
-                self.changes.compute(move || unanalyzed(&state)).await.unwrap_or_default();
+        } else {
+            self.search(state, leader.clock.now()).await;
         }
     }
 }
@@ -76,6 +100,26 @@ fn unanalyzed(state: &Shard) -> Vec<TrackId> {
     let mut tracks: Vec<TrackId> = due.map(|(track, _)| track).collect();
     tracks.dedup();
     tracks
+}
+
+/// The songs of lists that wait in a queue, unless they are also the current song of such a room.
+fn queued_ahead(state: &Shard, now: SharedTime) -> BTreeSet<TrackId> {
+    let mut ahead = BTreeSet::new();
+    let mut current = BTreeSet::new();
+    for code in state.ordered_rooms() {
+        let Some(room) = state.room(code) else { continue };
+        let Some(order) = state.stored_order(code) else { continue };
+        let queue = room.queue_at(now.max(room.last_effective()));
+        let Some((first, waiting)) = queue.split_first() else { continue };
+
+        current.insert(first.track);
+        for entry in waiting {
+            if matches!(order.row_of(entry.id), Some(RowId::List(_))) {
+                ahead.insert(entry.track);
+            }
+        }
+    }
+    &ahead - &current
 }
 
 /// Blocks.
