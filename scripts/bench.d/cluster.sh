@@ -6,7 +6,6 @@ prepare_load() {
     local build file
     jams=$PWD/scripts/bench.d/jam.json
     for build in "${builds[@]}"; do
-        [ -x "$build/jamd" ] || die "there is no jamd in $build"
         build=$(realpath "$build")
         file=$out/jam-${build##*/}.json
         sed "s|\"jam\"|\"jam ${build##*/}\"|; s|{bin}/jamd|$build/jamd|" scripts/bench.d/jam.json >"$file"

@@ -15,7 +15,7 @@ bench_host() {
     run_python host "$@"
 }
 
-benchmark laptop "CPU of the node of jam host in its first 90 s, and its wake-ups while paused; --music DIR" --secs 5
+benchmark laptop "CPU of the node of jam host in its first 90 s, and its wake-ups while paused; --music DIR, --only-start" --secs 5
 bench_laptop() {
     install hyperrogue-music
     programs
@@ -93,5 +93,6 @@ bench_recommend() {
         compile release "$program"
         folder=$target/release
     fi
+    describe_builds "$folder/$program"
     "$folder/$program" "$@"
 }

@@ -16,7 +16,36 @@ compile() {
     cargo build --locked --workspace --profile "$1" --features jam-client/simd "${flags[@]/#--bin=examples\//--example=}" >&2
 }
 
-# programs [TOOL...]: sets $bin to a folder with jam, jamd and these tools.
+# profile_of FILE: the Cargo profile of a program, if it lies in cargo's output or is a copy of one that does.
+profile_of() {
+    local folder
+    for folder in "${1%/*}" "${1%/examples/*}" "$target"/* "$target"/*/*; do
+        [ -d "$folder/.fingerprint" ] || continue
+        if cmp -s "$1" "$folder/${1##*/}" || cmp -s "$1" "$folder/examples/${1##*/}"; then
+            folder=${folder##*/}
+            say "profile ${folder/#debug/dev}"
+            return
+        fi
+    done
+    say "profile unknown"
+}
+
+# describe_builds FILE...: says which build each program is. One folder may mix builds.
+describe_builds() {
+    local file version checks
+    for file in "$@"; do
+        file=$(realpath "$file")
+        version=${file##*/} checks=''
+        # The other tools have no --version.
+        case $version in jam | jamd | jam-chaos | jam-ear) version=$("$file" --version) ;; esac
+        # Only a build with debug assertions has this message of the standard library.
+        ! grep -qF 'unsafe precondition(s) violated' "$file" || checks=', with debug assertions'
+        say "- $version: $(profile_of "$file")$checks, in ${file%/*}"
+    done
+    say
+}
+
+# programs [TOOL...]: sets $bin to a folder with jam, jamd and these tools, and says which builds they are.
 programs() {
     local name found=() missing=()
     if [ -n "${JAM_BIN:-}" ]; then
@@ -29,8 +58,9 @@ programs() {
     for name in jam jamd "$@"; do
         if [ -x "$bin/$name" ]; then found+=("$bin/$name"); else missing+=("$name"); fi
     done
+    [ ${#missing[@]} -eq 0 ] || compile release "${missing[@]}"
+    describe_builds "${found[@]}" "${missing[@]/#/$target/release/}"
     [ ${#missing[@]} -gt 0 ] || return 0
-    compile release "${missing[@]}"
     # Tools start the jam and jamd beside them, and nothing is written to JAM_BIN.
     bin=$out/bin
     mkdir -p "$bin"

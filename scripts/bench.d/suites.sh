@@ -16,7 +16,7 @@ bench_headline() {
     [[ $# = 0 && -z $runs ]] || usage_error "headline has fixed sizes; run a single benchmark to change them"
     programs jam-chaos jam-ear jam-load
     export JAM_BIN=$bin PEERS_PATIENCE=${PEERS_PATIENCE:-5}
-    say "$("$bin/jamd" --version), $(nproc) cores, $(uname -srm)"
+    say "$(nproc) cores, $(uname -srm)"
     section put --clients 64 --runs 3 --secs 4 --idle-secs 0
     section watch --watchers 1000 --runs 3 --events 50
     section idle
