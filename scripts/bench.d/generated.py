@@ -1,9 +1,12 @@
 """A generated music collection with made-up names, and queries for it. Every run gets the same."""
 
+import os
 import random
+import time
 from pathlib import Path
 
 ALBUM_SONGS, ARTIST_SONGS = 10, 50
+AGE_SECS = 30 * 24 * 3600
 
 
 def words(kind: str, number: int) -> str:
@@ -27,6 +30,14 @@ def write_songs(music: Path, count: int) -> None:
         folder = music / tags["TPE1"] / tags["TALB"]
         folder.mkdir(parents=True, exist_ok=True)
         (folder / f"{title}.mp3").write_bytes(b"ID3\4\0\0" + size(len(tag)) + tag + frame * 27)
+
+
+def backdate(folder: Path) -> None:
+    """Makes everything in a folder old, as in a real collection. A scan checks whether new files are being written."""
+    then = time.time() - AGE_SECS
+    for parent, _, names in os.walk(folder):
+        for name in [*names, "."]:
+            os.utime(os.path.join(parent, name), (then, then))
 
 
 def songs(count: int) -> list[dict[str, str]]:

@@ -6,8 +6,8 @@ Without DATA, songs and queries are generated. DATA has:
   make-collection.py  `make-collection.py DIR COUNT` writes the first COUNT songs as files, and repeats the list with
                       numbered artists if it is shorter
 
-Scans are timed from the start of the process, with a warm file cache. Searches are timed over HTTP, one at a time.
-Jam searches songs, albums and artists; Meilisearch has the songs only.
+Scans are timed from the start of the process, with a warm file cache and backdated files. Searches are timed over
+HTTP, one at a time. Jam searches songs, albums and artists; Meilisearch has the songs only.
 """
 
 import argparse
@@ -102,7 +102,7 @@ def scratch(parent: Path) -> Iterator[tuple[ExitStack, Path]]:
         yield stack, Path(folder).resolve()
 
 
-def measure_jam(column: Column, programs: Path, music: Path) -> None:
+def measure_jam(column: Column, programs: Path, music: Path, only_scans: bool) -> None:
     with scratch(music.parent) as (stack, folder):
         node, words = Jam(stack, folder / "jam"), column.queries[0][0]
         node.start(programs, [node], None)
@@ -116,6 +116,8 @@ def measure_jam(column: Column, programs: Path, music: Path) -> None:
         column.expect_all(node.scanned())
         with column.timing("rescan without a change"):
             node.run("library", "scan", "--wait")
+        if only_scans:
+            return
         column.searches(node.search)
         column.add("memory above an empty node, MB", node.memory_mb() - empty_mb)
         found = node.search(words)
@@ -233,13 +235,14 @@ def read_options() -> argparse.Namespace:
     )
     parser.add_argument("--meilisearch", default="meilisearch", help="the program; conda-forge has it")
     parser.add_argument("--alone", action="store_true", help="leave out mpd and Meilisearch")
+    parser.add_argument("--only-scans", action="store_true", help="measure only the first scan and a rescan")
     options = parser.parse_args()
     for name in "songs.tsv", "queries.tsv", "make-collection.py":
         if options.data and not (options.data / name).is_file():
             parser.error(f"there is no {name} in {options.data}")
     if program := shutil.which(options.meilisearch):
         options.meilisearch = os.path.abspath(program)
-    elif not options.alone:
+    elif not options.alone and not options.only_scans:
         parser.error("Meilisearch was not found; pass --meilisearch PROGRAM or --alone")
     return options
 
@@ -260,16 +263,19 @@ def main() -> None:
                 subprocess.run([sys.executable, data / "make-collection.py", music, str(size)], check=True)
             else:
                 generated.write_songs(music, size)
+            generated.backdate(music)
             os.sync()
             for _run in range(options.runs):
-                measure_jam(jam, programs, music)
+                measure_jam(jam, programs, music, options.only_scans)
                 if not options.alone:
                     measure_mpd(mpd, music)
+                if not options.alone and not options.only_scans:
                     measure_meilisearch(meilisearch, options.meilisearch, songs, folder)
-    for _run in range(options.runs):
-        measure_sound(Column(figures, "Jam", 1), programs, options.dir)
+    if not options.only_scans:
+        for _run in range(options.runs):
+            measure_sound(Column(figures, "Jam", 1), programs, options.dir)
     (options.dir / "library.json").write_text(json.dumps(figures) + "\n")
-    if not data:
+    if not data and not options.only_scans:
         print(
             "Generated songs and queries, which are easier to search than real ones. Real titles are in TidyTuesday's"
         )

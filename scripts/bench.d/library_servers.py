@@ -34,9 +34,11 @@ class Server:
             self.port: int = unused.getsockname()[1]
         self.address = f"127.0.0.1:{self.port}"
         self.http = http.client.HTTPConnection(self.address, timeout=WAIT_SECS_MAX)
+        # A command that replaces itself with the server.
+        self.wrapper: list[str] = []
 
     def spawn(self, *command: str) -> None:
-        self.process = self.stack.enter_context(running(list(command), self.folder))
+        self.process = self.stack.enter_context(running([*self.wrapper, *command], self.folder))
 
     def call(self, path: str, message: object = None, method: str = "POST") -> bytes:
         try:
@@ -61,15 +63,18 @@ class Server:
             time.sleep(max(0.01, (time.monotonic() - began) / 50))
         raise SystemExit(f"library: {self.folder.name} failed: {(self.folder / 'log').read_text()[-2000:]}")
 
-    def memory_mb(self) -> float:
+    def memory_mb(self, field: str = "VmRSS") -> float:
         status = Path(f"/proc/{self.process.pid}/status").read_text()
-        return int(status.partition("VmRSS:")[2].split()[0]) * 1024 / 1e6
+        return int(status.partition(f"{field}:")[2].split()[0]) * 1024 / 1e6
 
 
 class Jam(Server):
-    def start(self, programs: Path, peers: list["Jam"], music: Path | None, *more: str) -> None:
-        self.client = [str(programs / "jam"), f"--servers={self.address}", "--json", "--deadline=120"]
+    def use_client(self, programs: Path, *connection: str) -> None:
+        self.client = [str(programs / "jam"), *connection, "--json", "--deadline=120"]
         self.client += [f"--state-dir={self.folder}/state", f"--cache-dir={self.folder}/cache"]
+
+    def start(self, programs: Path, peers: list["Jam"], music: Path | None, *more: str) -> None:
+        self.use_client(programs, f"--servers={self.address}")
         members = ",".join(f"{number}={peer.address}" for number, peer in enumerate(peers, 1))
         flags = [f"--id={peers.index(self) + 1}", f"--listen={self.address}", f"--peers={members}", "--data=data"]
         self.spawn(str(programs / "jamd"), *flags, *more, *([f"--music={music}"] if music else []))

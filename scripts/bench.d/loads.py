@@ -14,6 +14,9 @@ from figures import QUIET_CORES, Run
 
 TICKS_PER_SEC = os.sysconf("SC_CLK_TCK")
 SAMPLE_SECS = 0.2
+# A node is idle when it has used less than this share of a core for this long. Its jobs poll once a second.
+IDLE_CORES, IDLE_SECS = 0.1, 1.2
+BUSY_SECS_MAX = 600
 
 
 def with_descendants(pids: Iterable[int]) -> Iterator[int]:
@@ -99,6 +102,17 @@ def wait_quiet(servers: Sequence[int] = ()) -> None:
     deadline = time.monotonic() + float(os.environ.get("PEERS_PATIENCE", "60"))
     while time.monotonic() < deadline and watch_usage(servers, 1.5)["other_cores"] >= QUIET_CORES:
         pass
+
+
+def wait_idle(pid: int) -> None:
+    """Waits until a process has finished its background work."""
+    deadline = time.monotonic() + BUSY_SECS_MAX
+    while time.monotonic() < deadline:
+        before = cpu_secs(pid)
+        time.sleep(IDLE_SECS)
+        if cpu_secs(pid) - before < IDLE_CORES * IDLE_SECS:
+            return
+    raise SystemExit(f"bench: the node was still busy after {BUSY_SECS_MAX} s")
 
 
 def idle_usage(servers: Sequence[int], secs: float) -> Run:

@@ -1,0 +1,30 @@
+# Benchmarks of a lone node at home.
+# shellcheck shell=bash disable=SC2154
+
+benchmark home "100,000 realistic songs in 512 MB: scan, search, a new album, play, snapshot and restart (--songs N)" --songs 200
+bench_home() {
+    programs
+    run_python home "$@"
+}
+
+benchmark scan "only the scans of library: 28,352 songs beside mpd ([DATA] --sizes SONGS...)" --sizes=200
+bench_scan() {
+    peer mpd mpd
+    programs
+    run_python library --only-scans --sizes=28352 "$@"
+}
+
+benchmark guests "a node's CPU and memory for each of 200 web guests, with TLS, logins, probes and audio" --guests 5 --secs 2
+bench_guests() {
+    install ffmpeg
+    programs
+    ulimit -n hard
+    run_python guests "$@"
+}
+
+benchmark paused "bytes and flushes that reach the disk of a paused jam host in ten minutes; needs root" --settle-secs 0 --secs 3
+bench_paused() {
+    install ffmpeg e2fsprogs
+    programs
+    run_python paused "$@"
+}
