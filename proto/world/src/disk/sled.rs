@@ -9,20 +9,22 @@
 //!
 //! It takes a read error at its start for the end of its log, and clears what follows. So its file is read once before it looks.
 
+mod writer;
+
 use std::fs::File;
 use std::io;
 use std::ops::RangeInclusive;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
 
+use self::writer::Writer;
 use super::{Database, Entries};
 use crate::system;
 
 #[derive(Debug)]
 pub(super) struct Sled {
     db: ::sled::Db,
-    file: Mutex<File>,
-    /// After `db`, since fields are dropped in this order.
+    writer: Writer,
+    /// Last, since fields are dropped in this order.
     _released: Released,
 }
 
@@ -48,13 +50,14 @@ impl Sled {
         if !fresh {
             io::copy(&mut File::open(folder.join("db"))?, &mut io::sink())?;
         }
-        // Writers flush for themselves. Sled's own thread only reclaims space, and syncs the disk each time that it runs.
-        let config = ::sled::Config::new().path(folder).flush_every_ms(Some(2000));
+        // Without its flusher, sled reclaims space only while it is written to.
+        let config = ::sled::Config::new().path(folder).flush_every_ms(None);
         let opened = config.cache_capacity(cache_bytes).open();
         let db = opened.map_err(plain)?;
         let path = folder.join("db");
+        let writer = Writer::start(db.clone(), system::open_to_sync(&path)?)?;
         let released = Released(File::open(&path)?);
-        let this = Self { db, file: Mutex::new(system::open_to_sync(&path)?), _released: released };
+        let this = Self { db, writer, _released: released };
         if fresh {
             // Makes the files themselves, and their names, survive a power cut: sled never does.
             this.sync()?;
@@ -107,13 +110,11 @@ impl Database for Sled {
                 None => batch.remove(key),
             }
         }
-        self.db.apply_batch(batch).map_err(plain)
+        self.writer.apply(batch)
     }
 
     fn sync(&self) -> io::Result<()> {
-        let file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
-        self.db.flush().map_err(plain)?;
-        file.sync_data()
+        self.writer.sync()
     }
 }
 
