@@ -8,6 +8,9 @@
 //! finds it corrupted, and opens no more. So what is half-made is removed before it looks.
 //!
 //! It takes a read error at its start for the end of its log, and clears what follows. So its file is read once before it looks.
+//!
+//! Its cache has 256 shards, and each evicts only after 64 accesses. Large values that are used
+//! once, as those of a Raft snapshot are, would all stay in memory. So they count as several.
 
 mod writer;
 
@@ -19,6 +22,10 @@ use std::path::Path;
 use self::writer::Writer;
 use super::{Database, Entries};
 use crate::system;
+
+/// A value counts as one access to the cache for this many bytes. A leaf has at least eight values,
+/// so one with values of 6 KiB makes its shard evict.
+const BYTES_PER_ACCESS: usize = 768;
 
 #[derive(Debug)]
 pub(super) struct Sled {
@@ -68,6 +75,14 @@ impl Sled {
         }
         Ok(this)
     }
+
+    /// Accesses a key in proportion to the size of its value, so that the cache evicts in time.
+    fn charge_cache(&self, key: &[u8], value_bytes: usize) -> io::Result<()> {
+        for _ in 0..value_bytes / BYTES_PER_ACCESS {
+            self.db.contains_key(key).map_err(plain)?;
+        }
+        Ok(())
+    }
 }
 
 /// What sled has not given its name yet.
@@ -83,34 +98,45 @@ fn remove_unfinished(folder: &Path) -> io::Result<()> {
 
 impl Database for Sled {
     fn get(&self, key: &[u8]) -> io::Result<Option<Vec<u8>>> {
-        Ok(self.db.get(key).map_err(plain)?.map(|value| value.to_vec()))
+        let Some(value) = self.db.get(key).map_err(plain)? else { return Ok(None) };
+        self.charge_cache(key, value.len())?;
+        Ok(Some(value.to_vec()))
     }
 
     fn range(&self, keys: RangeInclusive<Vec<u8>>) -> Entries<'_> {
         Box::new(self.db.range(keys).map(|pair| {
             let (key, value) = pair.map_err(plain)?;
+            self.charge_cache(&key, value.len())?;
             Ok((key.to_vec(), value.to_vec()))
         }))
     }
 
     fn keys(&self, keys: RangeInclusive<Vec<u8>>, at_most: usize) -> io::Result<Vec<Vec<u8>>> {
-        self.db
-            .range(keys)
-            .keys()
-            .take(at_most)
-            .map(|key| Ok(key.map_err(plain)?.to_vec()))
-            .collect()
+        let mut found = Vec::new();
+        for pair in self.db.range(keys).take(at_most) {
+            let (key, value) = pair.map_err(plain)?;
+            self.charge_cache(&key, value.len())?;
+            found.push(key.to_vec());
+        }
+        Ok(found)
     }
 
     fn apply(&self, changes: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> io::Result<()> {
         let mut batch = ::sled::Batch::default();
+        let mut large = Vec::new();
         for (key, value) in changes {
-            match value {
-                Some(value) => batch.insert(key, value),
-                None => batch.remove(key),
+            let Some(value) = value else {
+                batch.remove(key);
+                continue;
+            };
+            if value.len() >= BYTES_PER_ACCESS {
+                large.push((key.clone(), value.len()));
             }
+            batch.insert(key, value);
         }
-        self.writer.apply(batch)
+
+        self.writer.apply(batch)?;
+        large.iter().try_for_each(|(key, value_bytes)| self.charge_cache(key, *value_bytes))
     }
 
     fn sync(&self) -> io::Result<()> {
