@@ -11,10 +11,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use tokio::sync;
 
-use super::layout::{self, VALUE_BYTES_MAX};
+use super::layout;
 use super::pending::encode;
 use super::shared::Shared;
-use super::stored_snapshot::{Pointer, Stored, load_from, pointer};
+use super::stored_snapshot::{Encoded, Pointer, load_from, pointer};
 use super::types::SnapshotMeta;
 
 /// Chunks in one write: small enough that log entries never wait long for it.
@@ -48,13 +48,9 @@ impl Snapshots {
         }
         let covers = meta.clone();
         let size = body.len() as u64;
-        let encode = move || {
-            let bytes = postcard::to_stdvec(&Stored { meta, body }).map_err(io::Error::other)?;
-            Ok((crc32fast::hash(&bytes), bytes))
-        };
-        let (crc, bytes) = self.blocking(encode).await?;
+        let encoded = self.blocking(move || Encoded::new(meta, body)).await?;
         let fault = &self.shared.files.fault;
-        let generation = fault.persevere(|| self.write(&bytes, crc)).await?;
+        let generation = fault.persevere(|| self.write(&encoded)).await?;
         *self.lock_current() = Some(covers);
         self.shared.metrics.snapshot_bytes.store(size, Ordering::Relaxed);
         self.shared.metrics.snapshots.fetch_add(1, Ordering::Relaxed);
@@ -62,7 +58,7 @@ impl Snapshots {
     }
 
     /// Writes the chunks of a new generation and switches the pointer to it. Returns the generation.
-    async fn write(&self, bytes: &[u8], crc: u32) -> io::Result<u64> {
+    async fn write(&self, encoded: &Encoded) -> io::Result<u64> {
         let this = self.clone();
         let current = self.blocking(move || this.pointer()).await?;
         // Wrapping around is fine, since the generation only has to differ from the current one.
@@ -71,15 +67,17 @@ impl Snapshots {
         self.sweep(current.map(|pointer| pointer.generation)).await?;
 
         let mut chunks: u32 = 0;
-        for group in bytes.chunks(VALUE_BYTES_MAX * CHUNKS_PER_WRITE) {
-            let mut pairs = Vec::new();
-            for chunk in group.chunks(VALUE_BYTES_MAX) {
-                pairs.push((layout::chunk_key(generation, chunks), Some(chunk.to_vec())));
-                chunks += 1;
+        let mut pairs = Vec::new();
+        for chunk in encoded.chunks() {
+            if pairs.len() == CHUNKS_PER_WRITE {
+                self.put(std::mem::take(&mut pairs)).await?;
             }
-            self.put(pairs).await?;
+            pairs.push((layout::chunk_key(generation, chunks), Some(chunk)));
+            chunks += 1;
         }
-        let pointer = Pointer { generation, chunks, crc };
+        self.put(pairs).await?;
+
+        let pointer = Pointer { generation, chunks, crc: encoded.crc };
         self.put(vec![(layout::SNAPSHOT.to_vec(), Some(encode(&pointer)?))]).await?;
         Ok(generation)
     }

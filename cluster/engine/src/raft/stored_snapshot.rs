@@ -2,14 +2,18 @@
 
 use std::io;
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use jam_world::Database;
 use serde::{Deserialize, Serialize};
 
 use super::format::{self, Format};
-use super::layout;
+use super::layout::{self, VALUE_BYTES_MAX};
 use super::read::meta;
 use super::types::SnapshotMeta;
+
+/// The most memory that a read reserves at its start. The number of chunks comes from the pointer,
+/// which has no checksum.
+const RESERVED_BYTES_MAX: usize = 256 << 20;
 
 /// The pointer to the current snapshot.
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -31,12 +35,42 @@ impl Format for Pointer {
     }
 }
 
-/// The value that is encoded in a snapshot's chunks.
+/// The start of a snapshot's chunks. The body follows it.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Stored {
+struct Head {
     #[serde(with = "format")]
-    pub meta: SnapshotMeta,
-    pub body: Bytes,
+    meta: SnapshotMeta,
+    body_bytes: u64,
+}
+
+/// A snapshot that is ready to be stored. It shares the body, which may be most of a node's memory.
+pub(super) struct Encoded {
+    head: Bytes,
+    body: Bytes,
+    pub crc: u32,
+}
+
+impl Encoded {
+    /// Blocks.
+    pub fn new(meta: SnapshotMeta, body: Bytes) -> io::Result<Self> {
+        let head = Head { meta, body_bytes: body.len() as u64 };
+        let head = Bytes::from(postcard::to_stdvec(&head).map_err(io::Error::other)?);
+
+        let mut hasher = crc32fast::Hasher::new();
+        hasher.update(&head);
+        hasher.update(&body);
+        Ok(Self { head, body, crc: hasher.finalize() })
+    }
+
+    /// Returns the chunks in order. Each is copied only when it is asked for.
+    pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + use<> {
+        let mut rest = self.head.clone().chain(self.body.clone());
+        std::iter::from_fn(move || {
+            let mut chunk = vec![0; rest.remaining().min(VALUE_BYTES_MAX)];
+            rest.copy_to_slice(&mut chunk);
+            (!chunk.is_empty()).then_some(chunk)
+        })
+    }
 }
 
 /// Loads the current snapshot from a database.
@@ -56,8 +90,9 @@ pub fn load_from(db: &dyn Database) -> io::Result<Option<(SnapshotMeta, Bytes)>>
 }
 
 fn read(db: &dyn Database, pointer: Pointer) -> io::Result<(SnapshotMeta, Bytes)> {
-    // The number of chunks comes from the pointer, which has no checksum, so it is not trusted for preallocation.
-    let mut bytes = Vec::new();
+    // A buffer that grows would be in memory twice while it moves.
+    let expected_bytes = (pointer.chunks as usize).saturating_mul(VALUE_BYTES_MAX);
+    let mut bytes = Vec::with_capacity(expected_bytes.min(RESERVED_BYTES_MAX));
     for chunk in 0..pointer.chunks {
         let value = db.get(&layout::chunk_key(pointer.generation, chunk))?;
         bytes.extend_from_slice(&value.ok_or_else(|| layout::damaged("the snapshot"))?);
@@ -65,8 +100,14 @@ fn read(db: &dyn Database, pointer: Pointer) -> io::Result<(SnapshotMeta, Bytes)
     if crc32fast::hash(&bytes) != pointer.crc {
         return Err(layout::damaged("the snapshot"));
     }
-    let stored: Stored = postcard::from_bytes(&bytes).map_err(|_| layout::newer("the snapshot"))?;
-    Ok((stored.meta, stored.body))
+    decode(&Bytes::from(bytes)).ok_or_else(|| layout::newer("the snapshot"))
+}
+
+/// The body that it returns shares the memory of `stored`.
+fn decode(stored: &Bytes) -> Option<(SnapshotMeta, Bytes)> {
+    let (head, rest) = postcard::take_from_bytes::<Head>(stored).ok()?;
+    let body = rest.get(..usize::try_from(head.body_bytes).ok()?)?;
+    Some((head.meta, stored.slice_ref(body)))
 }
 
 /// The generation of the current snapshot's chunks.
@@ -84,6 +125,35 @@ mod tests {
 
     use super::super::pending::encode;
     use super::*;
+
+    /// How releases encode a snapshot: as one value.
+    #[derive(Serialize)]
+    struct Whole {
+        #[serde(with = "format")]
+        meta: SnapshotMeta,
+        body: Bytes,
+    }
+
+    #[test]
+    fn chunks_have_the_released_bytes_and_decode_in_place() -> io::Result<()> {
+        let around_a_chunk = VALUE_BYTES_MAX - 16..=VALUE_BYTES_MAX;
+        for length in [1, 127, 128, 100_000].into_iter().chain(around_a_chunk) {
+            let meta = SnapshotMeta::default();
+            let body = Bytes::from_iter((0..length).map(|at| (at % 251) as u8));
+            let whole = Whole { meta: meta.clone(), body: body.clone() };
+            let whole = Bytes::from(postcard::to_stdvec(&whole).map_err(io::Error::other)?);
+
+            let encoded = Encoded::new(meta.clone(), body.clone())?;
+            assert!(encoded.chunks().eq(whole.chunks(VALUE_BYTES_MAX)), "{length}");
+            assert_eq!(encoded.crc, crc32fast::hash(&whole));
+
+            let decoded = decode(&whole).expect("a snapshot");
+            assert_eq!(decoded.1.as_ptr_range().end, whole.as_ptr_range().end);
+            assert_eq!(decoded, (meta, body));
+            assert_eq!(decode(&whole.slice(..whole.len() - 1)), None);
+        }
+        Ok(())
+    }
 
     #[test]
     fn a_damaged_pointer_is_named_and_takes_no_memory() -> Result<(), Box<dyn std::error::Error>> {
