@@ -16,6 +16,7 @@ use tonic::transport::Channel;
 
 use crate::calls::figure;
 pub use crate::calls::wait;
+use crate::disk_calls::DiskCall;
 use crate::jamd::Jamd;
 use crate::network::{DELAY, Fault, address};
 use crate::share::Share;
@@ -228,6 +229,11 @@ impl Cluster {
 
     pub fn data(&self, node: usize) -> PathBuf {
         self.testbed.path(&format!("node{node}"))
+    }
+
+    /// The writes and syncs of a running node, since its start or the last call.
+    pub fn take_disk_calls(&self, node: usize) -> Vec<DiskCall> {
+        self.running[&node].take_disk_calls()
     }
 
     pub fn address(&self, node: usize) -> String {

@@ -13,20 +13,23 @@ use std::time::SystemTime;
 
 use jam_world::{Database, Disk, Entries, File, Meta, Open, Stat, World};
 
+use crate::disk_calls::{CallKind, DiskCalls};
 use crate::share::Share;
 
 #[derive(Debug)]
 pub struct ProcessDisk {
     real: Handle<Arc<dyn Disk>>,
     share: Option<Arc<Share>>,
+    pub calls: DiskCalls,
     /// The files, locks and databases that were opened through it.
     handles: Mutex<Vec<Weak<dyn Close>>>,
 }
 
 impl ProcessDisk {
     pub fn new(share: Option<Arc<Share>>) -> Arc<Self> {
-        let real = Handle(Mutex::new(Some(World::real().disk)));
-        Arc::new(Self { real, share, handles: Mutex::default() })
+        let calls = DiskCalls::default();
+        let real = Handle::new(World::real().disk, Path::new("/"), &calls);
+        Arc::new(Self { real, share, calls, handles: Mutex::default() })
     }
 
     pub fn close(&self) {
@@ -42,8 +45,13 @@ impl ProcessDisk {
         self.real.opened()
     }
 
-    fn track<T: Send + 'static>(&self, opened: T) -> Arc<Handle<T>> {
-        let handle = Arc::new(Handle(Mutex::new(Some(opened))));
+    fn changing(&self, path: &Path) -> io::Result<Arc<dyn Disk>> {
+        self.calls.record(CallKind::Write, path);
+        self.at(path)
+    }
+
+    fn track<T: Send + 'static>(&self, opened: T, path: &Path) -> Arc<Handle<T>> {
+        let handle = Arc::new(Handle::new(opened, path, &self.calls));
         let weak = Arc::downgrade(&handle);
 
         let mut handles = self.handles.lock().expect("no panic");
@@ -54,31 +62,36 @@ impl ProcessDisk {
 }
 
 macro_rules! delegate {
-    ($($method:ident($($name:ident: $kind:ty),*) -> $result:ty;)*) => {
+    ($via:ident: $($method:ident($($name:ident: $kind:ty),*) -> $result:ty;)*) => {
         $(fn $method(&self, path: &Path, $($name: $kind),*) -> io::Result<$result> {
-            self.at(path)?.$method(path, $($name),*)
+            self.$via(path)?.$method(path, $($name),*)
         })*
     };
 }
 
 impl Disk for ProcessDisk {
     delegate! {
+        at:
         read() -> Vec<u8>;
         look() -> Meta;
         list() -> Vec<(String, Meta)>;
         entries() -> Vec<(OsString, io::Result<Stat>)>;
         resolve() -> PathBuf;
         make_folder() -> ();
+        free_bytes() -> u64;
+    }
+
+    delegate! {
+        changing:
         rename(to: &Path) -> ();
         remove() -> ();
         touch(now: SystemTime) -> ();
-        free_bytes() -> u64;
         rewrite_database() -> ();
     }
 
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>> {
-        let file = self.at(path)?.open(path, how)?;
-        Ok(self.track(file))
+        let disk = if how == Open::Read { self.at(path) } else { self.changing(path) };
+        Ok(self.track(disk?.open(path, how)?, path))
     }
 
     fn open_within(&self, root: &Path, path: &Path) -> io::Result<(Arc<dyn File>, Stat)> {
@@ -87,16 +100,17 @@ impl Disk for ProcessDisk {
 
     fn lock(&self, path: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
         let Some(lock) = self.at(path)?.lock(path)? else { return Ok(None) };
-        Ok(Some(Box::new(self.track(lock))))
+        Ok(Some(Box::new(self.track(lock, path))))
     }
 
     fn database(&self, folder: &Path, cache_bytes: u64) -> io::Result<Arc<dyn Database>> {
         let database = self.at(folder)?.database(folder, cache_bytes)?;
-        Ok(self.track(database))
+        Ok(self.track(database, folder))
     }
 
     /// The machine never loses power, so a sync would only cost time.
     fn sync_folder(&self, folder: &Path) -> io::Result<()> {
+        self.calls.record(CallKind::Sync, folder);
         self.look(folder).map(drop)
     }
 
@@ -107,7 +121,11 @@ impl Disk for ProcessDisk {
 }
 
 /// Something that is open until the process ends.
-struct Handle<T>(Mutex<Option<T>>);
+struct Handle<T> {
+    opened: Mutex<Option<T>>,
+    path: Arc<Path>,
+    calls: DiskCalls,
+}
 
 trait Close: Send + Sync {
     fn close(&self);
@@ -115,13 +133,24 @@ trait Close: Send + Sync {
 
 impl<T: Send> Close for Handle<T> {
     fn close(&self) {
-        self.0.lock().expect("no panic").take();
+        self.opened.lock().expect("no panic").take();
+    }
+}
+
+impl<T> Handle<T> {
+    fn new(opened: T, path: &Path, calls: &DiskCalls) -> Self {
+        Self { opened: Mutex::new(Some(opened)), path: path.into(), calls: calls.clone() }
     }
 }
 
 impl<T: Clone> Handle<T> {
+    fn opened_for(&self, kind: CallKind) -> io::Result<T> {
+        self.calls.record(kind, self.path.clone());
+        self.opened()
+    }
+
     fn opened(&self) -> io::Result<T> {
-        let opened = self.0.lock().expect("no panic").clone();
+        let opened = self.opened.lock().expect("no panic").clone();
         opened.ok_or_else(|| io::Error::other("the test has killed this node"))
     }
 }
@@ -138,7 +167,7 @@ impl File for Handle<Arc<dyn File>> {
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.opened()?.write_at(bytes, offset)
+        self.opened_for(CallKind::Write)?.write_at(bytes, offset)
     }
 
     fn len(&self) -> io::Result<u64> {
@@ -146,11 +175,11 @@ impl File for Handle<Arc<dyn File>> {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.opened().map(drop)
+        self.opened_for(CallKind::Sync).map(drop)
     }
 
     fn sync_all(&self) -> io::Result<()> {
-        self.opened().map(drop)
+        self.opened_for(CallKind::Sync).map(drop)
     }
 }
 
@@ -169,10 +198,10 @@ impl Database for Handle<Arc<dyn Database>> {
     }
 
     fn apply(&self, changes: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> io::Result<()> {
-        self.opened()?.apply(changes)
+        self.opened_for(CallKind::Write)?.apply(changes)
     }
 
     fn sync(&self) -> io::Result<()> {
-        self.opened()?.sync()
+        self.opened_for(CallKind::Sync)?.sync()
     }
 }

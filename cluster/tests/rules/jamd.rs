@@ -13,6 +13,7 @@ use tokio::task::JoinHandle;
 
 use crate::calls::wait;
 use crate::disk::ProcessDisk;
+use crate::disk_calls::DiskCall;
 use crate::machine;
 use crate::network::Interface;
 use crate::testbed::{Host, Testbed};
@@ -69,6 +70,11 @@ impl Jamd {
     /// Whether it belongs to a cluster, and has begun to serve clients.
     pub fn serves(&self) -> bool {
         self.process.serves.get().is_some()
+    }
+
+    /// Its writes and syncs since the last call.
+    pub fn take_disk_calls(&self) -> Vec<DiskCall> {
+        self.process.disk.calls.take()
     }
 
     /// `None` while it runs.

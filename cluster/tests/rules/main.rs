@@ -9,10 +9,10 @@
 #[path = "../common/app_library.rs"]
 mod app_library;
 #[path = "../common/calls.rs"]
-#[expect(dead_code, reason = "the process tests use the rest")]
 mod calls;
 mod cluster;
 mod disk;
+mod disk_calls;
 mod jam;
 mod jamd;
 mod listeners;
