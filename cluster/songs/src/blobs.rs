@@ -53,6 +53,7 @@ use jam_proto::wire::log::v1::SetDeferred;
 use jam_proto::wire::v1::Track;
 use jam_world::{File, World};
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
+use tokio::time::Instant;
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
@@ -164,6 +165,8 @@ pub struct Blobs {
     pace: Pace,
     /// The file that says where the scrub continues after a restart.
     scrub_position: PathBuf,
+    /// When this node last applied a log entry, and so wrote to its disk.
+    last_entry: Mutex<Instant>,
     metrics: BlobMetrics,
     /// Where songs are kept besides, if anywhere.
     mirror: Option<Mirror>,
@@ -229,6 +232,7 @@ impl Blobs {
             peers: Peers::new(world),
             pace,
             scrub_position: data.join("scrub-position"),
+            last_entry: Mutex::new(Instant::now()),
             metrics: BlobMetrics::default(),
             mirror,
             wanted: Mutex::default(),

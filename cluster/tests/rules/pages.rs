@@ -17,28 +17,34 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
 use crate::calls::TIMEOUT;
+use crate::cluster::Cluster;
 use crate::site::{Site, settled};
 
 /// So many guests arrive together.
 const GROUP: usize = 25;
 
-struct Socket(WebSocketStream<Stream>);
+pub struct Socket(WebSocketStream<Stream>);
 
 impl Socket {
     async fn open(site: &Site, node: usize, path: &str, token: &str) -> Self {
-        let stream = site.cluster.connect(node).await.expect("a connection");
+        let room = site.room.as_str();
+        let hello = json!({"type": "hello", "version": 1, "room": room, "token": token});
+        Self::greet(&site.cluster, node, path, hello).await
+    }
+
+    pub async fn greet(cluster: &Cluster, node: usize, path: &str, hello: Value) -> Self {
+        let stream = cluster.connect(node).await.expect("a connection");
         let opened = client_async(format!("ws://localhost{path}"), stream).await;
         let mut socket = Self(opened.expect("a WebSocket").0);
-        let room = site.room.as_str();
-        socket.send(json!({"type": "hello", "version": 1, "room": room, "token": token})).await;
+        socket.send(hello).await;
         socket
     }
 
-    async fn send(&mut self, message: Value) {
+    pub async fn send(&mut self, message: Value) {
         self.0.send(Message::text(message.to_string())).await.expect("sent");
     }
 
-    async fn next(&mut self) -> Value {
+    pub async fn next(&mut self) -> Value {
         loop {
             let next = timeout(TIMEOUT, self.0.next()).await.expect("a message in time");
             if let Message::Text(text) = next.expect("an open socket").expect("a message") {
@@ -47,7 +53,7 @@ impl Socket {
         }
     }
 
-    async fn until(&mut self, kind: &str) -> Value {
+    pub async fn until(&mut self, kind: &str) -> Value {
         loop {
             let message = self.next().await;
             assert_ne!(message["type"], "bye", "{message}");

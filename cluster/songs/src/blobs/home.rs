@@ -46,9 +46,11 @@ impl Blobs {
         self.is_edge || self.home() != Home::default()
     }
 
-    /// Takes over the setting from an applied state. Quick unless the setting has changed.
+    /// Notes that an entry was applied, and takes over the setting from the resulting state. Quick
+    /// unless the setting has changed.
     #[doc(hidden)]
     pub fn follow(&self, state: &Shard) {
+        self.note_entry();
         let settings = state.settings();
         let home = Home { is_store: settings.is_store_primary(), store_id: settings.store_id() };
         if home == self.home() {

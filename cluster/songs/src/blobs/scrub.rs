@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use jam_proto::ids::ContentHash;
 use jam_world::Open;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::lifecycle::{Damage, Found};
-use super::store::Copied;
+use super::store::{Copied, lock};
 use super::{Blobs, SongError, Want};
 
 /// How gently songs are read.
@@ -38,6 +38,9 @@ const SAVE_EVERY_BYTES: u64 = 1 << 20;
 /// A file that is gone, or is longer or shorter, is noticed without reading it: so many files are looked at, so often.
 const LOOKED_AT_ONCE: usize = 512;
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// A sole voter reads songs only for this long after a log entry, so that its disk can sleep. There
+/// is an entry every ten seconds while a room plays, and otherwise every hour.
+const AWAKE_AFTER_ENTRY: Duration = Duration::from_secs(60);
 /// Songs that may be doubted and not read yet.
 const DOUBTED_MAX: usize = 1024;
 
@@ -83,7 +86,11 @@ impl Blobs {
 
     async fn scrub_after(&self, mut last: Option<ContentHash>) {
         let mut unsaved_bytes = 0;
-        while let Some((id, copy)) = self.store.held_after(last, 1).pop() {
+        loop {
+            while self.lets_disk_sleep() {
+                sleep(POLL_INTERVAL).await;
+            }
+            let Some((id, copy)) = self.store.held_after(last, 1).pop() else { return };
             self.examine(id, copy).await;
             last = Some(id);
             unsaved_bytes += copy.bytes;
@@ -96,6 +103,18 @@ impl Blobs {
                 }
             }
         }
+    }
+
+    pub(super) fn note_entry(&self) {
+        *lock(&self.last_entry) = Instant::now();
+    }
+
+    fn lets_disk_sleep(&self) -> bool {
+        if lock(&self.last_entry).elapsed() < AWAKE_AFTER_ENTRY {
+            return false;
+        }
+        let voters = self.cluster.members().into_iter().filter(|member| member.voter);
+        voters.map(|voter| voter.id).eq([self.cluster.own_id()])
     }
 
     /// Looks at all copies in turn, without reading them.
