@@ -3,16 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jam_engine::group::shard::Group;
 use jam_engine::task::poll;
-use tokio::time::sleep;
 
 use super::claim::{self, OnClaim};
 use super::directory::Directory;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// A snapshot of a large state is much work, and anybody with an account can have somebody forgotten.
-const ERASE_EVERY: Duration = Duration::from_secs(600);
 
 /// Makes the admin token and commits claims, for as long as the node runs. A node that has founded its cluster makes the first claim,
 /// and tells `founder` of it.
@@ -54,24 +50,4 @@ async fn remind_of_setup(directory: &Directory) -> bool {
         );
     }
     is_current
-}
-
-/// After somebody was forgotten or a playlist erased, replaces the snapshot and the log entries
-/// that have the name.
-pub async fn erase_forgotten(group: Group) {
-    // A node that starts does not know whether it had come to that.
-    let mut erased = 0;
-    loop {
-        poll::pause(POLL_INTERVAL).await;
-        let forgotten = group.read(|shard| {
-            shard.people().forgotten().saturating_add(shard.playlists().trash().erasures())
-        });
-        if forgotten > erased {
-            match group.snapshot_and_purge().await {
-                Ok(()) => erased = forgotten,
-                Err(error) => tracing::warn!(%error, "the log still has a name that was deleted"),
-            }
-            sleep(ERASE_EVERY).await;
-        }
-    }
 }

@@ -9,6 +9,7 @@ use jam_engine::raft::observer::{AppliedEntry, ApplyObserver, SongChange};
 use jam_engine::rooms::watch::WatchHub;
 use jam_engine::time::clock::NodeClock;
 use jam_engine::time::presence::Presence;
+use jam_people::Erasure;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::shard::Shard;
 use jam_songs::blobs::Blobs;
@@ -26,6 +27,7 @@ pub struct Applied {
     speakers: watch::Sender<u64>,
     playlists: watch::Sender<u64>,
     presence: Arc<Presence>,
+    erasure: Arc<Erasure>,
 }
 
 impl Applied {
@@ -46,6 +48,7 @@ impl Applied {
             presence,
             speakers: watch::Sender::default(),
             playlists: watch::Sender::default(),
+            erasure: Arc::default(),
         }
     }
 
@@ -68,6 +71,11 @@ impl Applied {
     /// Changes whenever any playlist, like or follow does.
     pub(super) fn playlists(&self) -> watch::Receiver<u64> {
         self.playlists.subscribe()
+    }
+
+    /// Knows of every removal since the node's start.
+    pub(super) fn erasure(&self) -> Arc<Erasure> {
+        self.erasure.clone()
     }
 
     /// A room that never has a listener is paused like one whose listeners have left. A new leader looks at all rooms by itself.
@@ -124,6 +132,7 @@ impl ApplyObserver for Applied {
         self.start_idle_times(entry);
         self.hub.applied(entry.index, &entry.events);
         self.announce_revisions(state);
+        self.erasure.applied(entry, state);
         self.observer.applied(entry, state);
     }
 
@@ -136,6 +145,7 @@ impl ApplyObserver for Applied {
             blobs.want_only(|id| state.blob(id).is_some());
             state.blobs().for_each(|(hash, bytes)| blobs.want(&hash, bytes));
         }
+        self.erasure.snapshot_installed(term, index, state);
         self.observer.snapshot_installed(term, index, state);
     }
 }

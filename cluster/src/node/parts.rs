@@ -293,7 +293,7 @@ impl Parts {
         let people = Arc::new(people);
         let founder = self.is_founder.then(|| self.observer.claim.clone());
         tasks.spawn(jam_people::keep_files(people.clone(), founder));
-        tasks.spawn(jam_people::erase_forgotten(group.clone()));
+        tasks.spawn(self.applied.erasure().run(group.clone()));
         people
     }
 

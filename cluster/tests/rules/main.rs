@@ -42,6 +42,7 @@ mod cut_off;
 mod dates;
 mod declared_calls;
 mod edges;
+mod erasure;
 mod failover;
 mod following;
 mod guest_copies;

@@ -320,6 +320,16 @@ impl Group {
         purged.map_err(|fatal| self.inner.leading.stopped(&fatal))
     }
 
+    /// Purges the log entries that the current snapshot covers, if there is one.
+    #[doc(hidden)]
+    pub async fn purge_to_snapshot(&self) -> Result<(), ProposeError> {
+        let raft = &self.inner.handle.raft;
+        let stopped = |fatal| self.inner.leading.stopped(&fatal);
+        let covered = raft.with_raft_state(|state| state.snapshot_meta.last_log_id);
+        let Some(last) = covered.await.map_err(stopped)? else { return Ok(()) };
+        raft.trigger().purge_log(last.index).await.map_err(stopped)
+    }
+
     /// Removes from the membership the members whose node ids the log has vacated. Leader only.
     pub async fn finish_removals(&self) -> Result<(), Status> {
         self.inner.handle.finish_removals().await
