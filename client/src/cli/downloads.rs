@@ -51,7 +51,8 @@ impl Options {
 
     pub(crate) fn contact(&self, cluster: &ClusterConnection) -> Result<Contact, Failure> {
         let servers = cluster.addresses().iter().map(ToString::to_string).collect();
-        Ok(Contact { node: cluster.door(), user: self.user()?, servers })
+        let has_login = self.login.is_some();
+        Ok(Contact { node: cluster.door(), user: self.user()?, servers, has_login })
     }
 
     /// Renews the lease and reports plays, if there are downloads from this cluster. It never fails the command.

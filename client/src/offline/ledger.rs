@@ -22,6 +22,9 @@ const FILE: &str = "ledger";
 const PLAYING: &str = "playing";
 /// About a year of daily listening. Beyond it the oldest play is dropped.
 const WAITING_MAX: usize = 20_000;
+/// A renewal is saved only after the lease divided by this has passed. `jam host` contacts its node
+/// every few seconds, which must not keep the disk awake.
+const RENEWALS_PER_LEASE: u32 = 100;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Ledger {
@@ -85,11 +88,26 @@ impl Ledger {
 
     /// Starts the lease again, after a node has confirmed the login.
     pub fn renew(store: &Store, contact: &Contact, lease_secs: u32) -> Result<Self, Failure> {
+        // Without a login, the time of the last contact also selects the folder.
+        if contact.has_login {
+            let saved = Self::read(store)?;
+            if saved.is_current(lease_secs, now_unix()) {
+                return Ok(saved);
+            }
+        }
         Self::edit(store, |ledger| {
             (ledger.user, ledger.servers) = (contact.user.clone(), contact.servers.clone());
             (ledger.renewed_unix, ledger.lease_secs) = (now_unix(), lease_secs);
             ledger.close_batch(store);
         })
+    }
+
+    /// Whether a renewal would change too little to be saved.
+    fn is_current(&self, lease_secs: u32, now_unix: i64) -> bool {
+        let recent_secs = 0..i64::from(lease_secs / RENEWALS_PER_LEASE);
+        let is_recent = lease_secs == 0 || recent_secs.contains(&(now_unix - self.renewed_unix));
+        let was_saved = !self.batch.sender.is_empty();
+        was_saved && is_recent && self.lease_secs == lease_secs && self.unsent_plays() == 0
     }
 
     fn edit(store: &Store, change: impl FnOnce(&mut Self)) -> Result<Self, Failure> {
@@ -120,6 +138,7 @@ pub(crate) struct Contact {
     pub node: NodeClient,
     pub user: String,
     pub servers: Vec<String>,
+    pub has_login: bool,
 }
 
 impl Contact {
@@ -150,4 +169,26 @@ pub(crate) fn now_unix() -> i64 {
 
 fn failure(status: Status) -> Failure {
     CallError::of(&status).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_renewal_is_skipped_only_if_it_is_early_and_changes_nothing_else() {
+        const LEASE_SECS: u32 = 10_000;
+        let batch = PlayBatch { sender: "device".to_owned(), ..PlayBatch::default() };
+        let mut ledger =
+            Ledger { renewed_unix: 5_000, lease_secs: LEASE_SECS, batch, ..Ledger::default() };
+
+        assert!(ledger.is_current(LEASE_SECS, 5_099));
+        assert!(!ledger.is_current(LEASE_SECS, 5_100));
+        assert!(!ledger.is_current(LEASE_SECS, 4_999), "the clock was set back");
+        assert!(!ledger.is_current(0, 5_000), "the lease was turned off");
+        assert!(!Ledger::default().is_current(0, 5_000), "this is the first contact");
+
+        ledger.waiting.push(Heard { serial: 1, is_open: false, play: ReportedPlay::default() });
+        assert!(!ledger.is_current(LEASE_SECS, 5_000));
+    }
 }

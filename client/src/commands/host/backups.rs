@@ -34,6 +34,8 @@ use crate::print::text;
 const START_DELAY: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
 const ROUND: Duration = Duration::from_secs(30 * 60);
+/// Short enough that a backup follows a log entry before the disk has gone back to sleep.
+const POLL_INTERVAL: Duration = Duration::from_secs(30);
 /// For a clock that stands still.
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// More than one, so that the backups of short runs are deleted in time.
@@ -67,6 +69,7 @@ async fn keep_writing(admin: &Options, backups: &Backups, changed: &Notify) -> I
     let (mut last_daily, mut has_warned) = (Instant::now(), false);
     let mut written = None;
     loop {
+        let applied = applied_index(admin).await;
         let today = day(World::real().clock.unix_secs());
         let daily = backups.due(&today, last_daily.elapsed());
         let file = daily.clone().unwrap_or_else(|| backups.latest());
@@ -100,7 +103,19 @@ async fn keep_writing(admin: &Options, backups: &Backups, changed: &Notify) -> I
         if let Some(Err(error)) = daily.map(|_| backups.prune()) {
             banner::notice(admin, "no_backup", &format!("Can't delete old backups: {error}")).await;
         }
+        // Even fetching the state writes to the audit log, so an idle node is left alone until its
+        // next log entry. That takes an hour at most.
+        while applied_index(admin).await == applied {
+            sleep(POLL_INTERVAL).await;
+        }
     }
+}
+
+/// The index of the last log entry that this machine's node has applied.
+async fn applied_index(admin: &Options) -> Option<u64> {
+    let status = quorum::ready(admin).await;
+    let own = status.nodes.iter().find(|node| node.id == status.answered_by);
+    own.map(|node| node.applied)
 }
 
 /// Writes the latest state to the data folder. It does not copy it.

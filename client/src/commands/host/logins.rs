@@ -96,7 +96,8 @@ pub(super) async fn record_sync_time(admin: &Options, folder: &Folder) -> Infall
     loop {
         let status = quorum::ready(admin).await;
         // A single machine never needs a recovery, so its disk may rest.
-        if !is_recorded || status.nodes.len() > 1 {
+        let running = status.nodes.iter().filter(|node| node.alive).count();
+        if !is_recorded || running > 1 {
             match record(admin, folder, &status.cluster_id).await {
                 Ok(()) => is_recorded = true,
                 Err(failure) => tracing::debug!(%failure, "could not record the time of a quorum"),

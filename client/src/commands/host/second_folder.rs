@@ -120,7 +120,8 @@ impl Copier {
     fn copy(&self) -> Copied {
         let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(cluster) = self.cluster.get() else { return Ok(None) };
-        let mut second = SecondFolder::read(&self.data)?;
+        let saved = SecondFolder::read(&self.data)?;
+        let mut second = saved.clone();
         let Some(root) = second.folder.clone() else { return Ok(None) };
         let mirror = self.mirror(&root, cluster, second.encrypt_to.as_deref())?;
 
@@ -138,7 +139,10 @@ impl Copier {
             second.has_warned_of_password = true;
             self.has_exposed_password.store(true, Ordering::Relaxed);
         }
-        second.write(&self.data)?;
+        // The retries for a missing disk must not keep this one awake.
+        if second != saved {
+            second.write(&self.data)?;
+        }
         outcome.map(|()| Some(mirror.to))
     }
 
@@ -245,6 +249,21 @@ mod tests {
         let chosen = SecondFolder { is_plain_chosen: true, ..SecondFolder::default() };
         machine(home.path(), "new", chosen).copy().expect("it was asked for");
         earlier.copy().expect("it had begun");
+    }
+
+    #[test]
+    fn a_retry_for_a_missing_disk_writes_nothing() {
+        let home = tempfile::tempdir().expect("a folder");
+        let copier = machine(home.path(), "host", SecondFolder::default());
+        fs::remove_dir(home.path().join("disk")).expect("removed");
+        assert!(copier.copy().is_err());
+        let file = copier.data.join("second-folder.json");
+        let marked = fs::read_to_string(&file).expect("the settings") + "  ";
+        fs::write(&file, &marked).expect("written");
+
+        assert!(copier.copy().is_err());
+
+        assert_eq!(fs::read_to_string(&file).expect("the settings"), marked);
     }
 
     #[test]

@@ -19,7 +19,7 @@ use crate::print::text;
 const FILE: &str = "second-folder.json";
 
 /// The settings, which later runs keep, and how the last copy went.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct SecondFolder {
     pub folder: Option<PathBuf>,
