@@ -8,7 +8,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
+use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use rustix::process::setpriority_process;
 use rustix::time::{ClockId, clock_gettime};
 use thread_priority::{
@@ -103,24 +103,42 @@ impl FolderWatches {
 
     /// Watches a folder without its subfolders; a repeat changes nothing. `StorageFull`: the user has too many watches.
     pub fn add(&self, folder: &Path) -> io::Result<()> {
+        self.watch(folder).map(drop)
+    }
+
+    /// As [`Self::add`]. Returns the number of the watch, which stays when the folder is renamed.
+    #[doc(hidden)]
+    pub fn watch(&self, folder: &Path) -> io::Result<i32> {
         let names = WatchFlags::CREATE | WatchFlags::DELETE | WatchFlags::MOVE;
-        inotify::add_watch(&self.0, folder, names | WatchFlags::MODIFY | WatchFlags::ATTRIB)?;
-        Ok(())
+        Ok(inotify::add_watch(&self.0, folder, names | WatchFlags::MODIFY | WatchFlags::ATTRIB)?)
     }
 
     /// Whether an entry whose name `matters` may have changed since the last call. Does not block.
     pub fn take_changes(&self, matters: fn(&OsStr) -> bool) -> bool {
+        let mut has_changed = false;
+        let is_complete = self.take_events(|_, name| has_changed |= name.is_none_or(matters));
+        has_changed || !is_complete
+    }
+
+    /// Passes the watch and the entry's name of each change since the last call to `report`.
+    /// Without a name, the folder itself has changed. False: some were lost. Does not block.
+    #[doc(hidden)]
+    pub fn take_events(&self, mut report: impl FnMut(i32, Option<&OsStr>)) -> bool {
         /// The default length of the kernel's queue. A busy writer must not keep the caller here.
         const EVENTS_MAX: usize = 16_384;
         let mut buffer = [MaybeUninit::<u8>::uninit(); 4096];
-        let (mut events, mut has_changed) = (inotify::Reader::new(&self.0, &mut buffer), false);
+        let mut events = inotify::Reader::new(&self.0, &mut buffer);
+        let mut is_complete = true;
         for _ in 0..EVENTS_MAX {
-            let Ok(event) = events.next() else { return has_changed };
-            // An overflow and an unmount have no name.
-            let name = event.file_name().map(|name| OsStr::from_bytes(name.to_bytes()));
-            has_changed = has_changed || name.is_none_or(matters);
+            let Ok(event) = events.next() else { return is_complete };
+            if event.events().contains(ReadFlags::QUEUE_OVERFLOW) {
+                is_complete = false;
+            } else {
+                let name = event.file_name().map(|name| OsStr::from_bytes(name.to_bytes()));
+                report(event.wd(), name);
+            }
         }
-        true
+        false
     }
 }
 

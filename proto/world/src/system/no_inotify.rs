@@ -23,4 +23,16 @@ impl FolderWatches {
     pub fn take_changes(&self, _matters: fn(&OsStr) -> bool) -> bool {
         match self.0 {}
     }
+
+    /// As on Linux.
+    #[doc(hidden)]
+    pub fn watch(&self, _folder: &Path) -> io::Result<i32> {
+        match self.0 {}
+    }
+
+    /// As on Linux.
+    #[doc(hidden)]
+    pub fn take_events(&self, _report: impl FnMut(i32, Option<&OsStr>)) -> bool {
+        match self.0 {}
+    }
 }
