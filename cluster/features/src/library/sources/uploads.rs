@@ -13,7 +13,7 @@ use jam_media::title_from_file_name;
 use jam_proto::error_code::ErrorKind;
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
-use jam_proto::library::{Item, ItemId, SourceId};
+use jam_proto::library::{Item, ItemId, Library, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::log::v1::folder_change::Kind;
@@ -64,10 +64,11 @@ struct Fit {
 }
 
 impl Sources {
-    /// Examines each upload once, and again after each change of the folder.
+    /// Examines each upload once, and again when a song that resembles it has changed.
     pub(super) async fn merge_uploads(&self, folder: &Folder) {
         let mut examined = BTreeSet::new();
         let mut catalog = None;
+        let mut earlier = Library::default();
         let mut searched_at = None;
         loop {
             poll::pause(INTERVAL).await;
@@ -77,10 +78,16 @@ impl Sources {
                 continue;
             }
             searched_at = Some(state.last_stamp());
+            if catalog.is_some_and(|(known, _)| known != source) {
+                examined.clear();
+            }
             let version = state.library().source(source).map(|it| (source, it.batches));
             if catalog != version {
                 catalog = version;
-                examined.clear();
+                let earlier = std::mem::replace(&mut earlier, state.library().clone());
+                let state = state.clone();
+                let keep = move || unaffected(&state, &earlier, examined);
+                examined = self.changes.compute(keep).await.unwrap_or_default();
             }
             let began = Instant::now();
             let known = examined.clone();
@@ -182,8 +189,27 @@ fn scanned_source(folder: &Folder) -> Option<SourceId> {
 fn find(state: &Shard, source: SourceId, known: &BTreeSet<UploadId>) -> Vec<Upload> {
     let new = unshared(state).into_iter().filter(|id| !known.contains(id));
     let mut uploads: Vec<Upload> = new.filter_map(|id| Upload::new(state, id)).collect();
+    let songs = state.library().items().filter(|item| item.source == Some(source));
+    add_candidates(&mut uploads, songs);
+    for upload in &mut uploads {
+        let Some(track) = upload.id.track else { continue };
+        upload.candidates.retain(|(_, song)| is_seen_by_uploaders(state, track, song));
+    }
+    uploads
+}
+
+/// The uploads that resemble no song which has changed since `earlier`, as it was or as it is.
+fn unaffected(state: &Shard, earlier: &Library, ids: BTreeSet<UploadId>) -> BTreeSet<UploadId> {
+    let mut uploads: Vec<Upload> =
+        ids.into_iter().filter_map(|id| Upload::new(state, id)).collect();
+    let changed = state.library().changed_since(earlier).flat_map(|(old, new)| [old, new]);
+    add_candidates(&mut uploads, changed.flatten());
+    uploads.iter().filter(|upload| upload.candidates.is_empty()).map(|upload| upload.id).collect()
+}
+
+fn add_candidates<'a>(uploads: &mut [Upload], songs: impl Iterator<Item = &'a Arc<Item>>) {
     if uploads.is_empty() {
-        return uploads;
+        return;
     }
     let mut by_title = BTreeMap::<String, Vec<usize>>::new();
     let mut by_size = BTreeMap::<u64, Vec<usize>>::new();
@@ -191,7 +217,6 @@ fn find(state: &Shard, source: SourceId, known: &BTreeSet<UploadId>) -> Vec<Uplo
         by_title.entry(upload.title.clone()).or_default().push(index);
         by_size.entry(upload.bytes).or_default().push(index);
     }
-    let songs = state.library().items().filter(|item| item.source == Some(source));
     for song in songs.filter(|item| !item.is_hidden && !item.is_missing) {
         let details = song.details();
         let Some(file) = &details.file else { continue };
@@ -208,11 +233,6 @@ fn find(state: &Shard, source: SourceId, known: &BTreeSet<UploadId>) -> Vec<Uplo
             upload.candidates.truncate(CANDIDATES_MAX);
         }
     }
-    for upload in &mut uploads {
-        let Some(track) = upload.id.track else { continue };
-        upload.candidates.retain(|(_, song)| is_seen_by_uploaders(state, track, song));
-    }
-    uploads
 }
 
 /// Leaves out tracks that no search finds any more, and those that are also shared or an episode.
