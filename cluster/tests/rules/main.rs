@@ -62,6 +62,7 @@ mod queueing;
 mod radio;
 mod restarts;
 mod room_rules;
+mod scans;
 mod schedules;
 mod scrobbling;
 mod song_store;

@@ -12,9 +12,9 @@ use jam_proto::wire::v1::{SkippedFile, SourceStatus};
 use jam_subsonic::client::{Account, Client};
 use jam_world::World;
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout_at};
 
-use super::notifications::Notifications;
+use super::notifications::{Notifications, Scope};
 use super::obstacle::Obstacle;
 use super::root::Root;
 use crate::library::details::hash;
@@ -55,6 +55,8 @@ pub(super) struct State {
     /// Requests for scans are numbered, and a scan answers all that came before it began.
     pub requested: u64,
     pub answered: u64,
+    /// Of the requests that no scan has begun to answer.
+    pub scope: Scope,
     pub offline_reason: String,
     pub scan_problem: String,
     pub files_seen: u32,
@@ -72,6 +74,13 @@ pub(super) struct State {
     pub has_unfinished: bool,
     /// The schedule has requested a scan, so nobody waits for it.
     pub is_unattended: bool,
+}
+
+impl State {
+    pub fn request_scan(&mut self, scope: Scope) {
+        self.requested += 1;
+        self.scope.add(scope);
+    }
 }
 
 /// A file or folder that gave no item.
@@ -109,13 +118,21 @@ impl Folder {
     }
 
     pub fn request_scan(&self) {
-        self.state.send_modify(|state| state.requested += 1);
+        self.request_scan_of(Scope::Everything);
+    }
+
+    pub fn request_scan_of(&self, scope: Scope) {
+        self.state.send_modify(|state| state.request_scan(scope));
         self.probe_now.notify_one();
     }
 
     /// Returns when a scan that began after this call has ended, or the folder is offline.
     pub async fn rescan(&self) {
-        self.request_scan();
+        self.scan(Scope::Everything).await;
+    }
+
+    async fn scan(&self, scope: Scope) {
+        self.request_scan_of(scope);
         let request = self.state.borrow().requested;
         self.until(move |state| state.answered >= request).await;
     }
@@ -125,14 +142,24 @@ impl Folder {
         let _ = self.state.subscribe().wait_for(holds).await;
     }
 
-    /// Requests a scan after each change that the system reports, and otherwise at intervals.
+    /// Requests a scan of each change that the system reports, and one of everything at intervals.
+    /// Reports do not postpone that, since a share reports only what this machine has changed.
     pub async fn schedule(&self) {
         loop {
-            let _ = timeout(self.settings.scan_every, self.notifications.changed()).await;
-            self.state.send_modify(|state| state.is_unattended = true);
-            self.rescan().await;
-            self.state.send_modify(|state| state.is_unattended = false);
+            let due = sleep(self.settings.scan_every).deadline();
+            while Instant::now() < due
+                && let Ok(scope) = timeout_at(due, self.notifications.changed()).await
+            {
+                self.scan_unattended(scope).await;
+            }
+            self.scan_unattended(Scope::Everything).await;
         }
+    }
+
+    async fn scan_unattended(&self, scope: Scope) {
+        self.state.send_modify(|state| state.is_unattended = true);
+        self.scan(scope).await;
+        self.state.send_modify(|state| state.is_unattended = false);
     }
 
     /// The part of a source's status that only its node knows.

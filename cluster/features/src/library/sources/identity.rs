@@ -174,6 +174,23 @@ impl Candidates {
     }
 }
 
+/// As [`merges`], where `earlier` has been searched. A search decodes every song, so there is none
+/// unless a change concerns a missing one.
+pub(super) fn merges_since(library: &Library, earlier: &Library) -> Vec<MergeItems> {
+    let missing = Candidates::among(library, |item| item.is_missing && !item.is_hidden);
+    if missing.is_empty() {
+        return Vec::new();
+    }
+
+    let dropped =
+        |library: &Library| Vec::from_iter(library.all_sources().map(|(_, it)| it.is_dropped));
+    let may_match = |item: &Item| Keys::of(item).is_some_and(|keys| missing.may_match(&keys));
+    let mut changed = library.changed_since(earlier).flat_map(|(old, new)| [old, new]).flatten();
+    let may_merge = dropped(library) != dropped(earlier)
+        || changed.any(|item| item.is_missing || may_match(item));
+    if may_merge { merges(library) } else { Vec::new() }
+}
+
 /// Finds the moves in which the new file was indexed before the old one went, in any source.
 ///
 /// Removed items are left out: deleting the file of a removed duplicate must not hide the song.

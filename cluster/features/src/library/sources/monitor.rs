@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout, timeout_at};
 use super::Sources;
 use super::claim::{Claim, Role, set_source};
 use super::folder::Folder;
+use super::notifications::Scope;
 use super::root::Mounts;
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
@@ -52,7 +53,7 @@ impl Sources {
             let before = std::mem::replace(&mut witness, probed.clone().ok());
             // A mount raises no notification. Where mounts are unknown, another witness may mean one.
             if has_remounted || before.is_some() && before != witness {
-                folder.state.send_modify(|state| state.requested += 1);
+                folder.state.send_modify(|state| state.request_scan(Scope::Everything));
             }
             match claim.update(self, folder, probed.is_ok()).await {
                 Ok(role) => publish(folder, role, probed.err(), request),
@@ -77,7 +78,7 @@ pub(super) fn publish(folder: &Folder, role: Role, problem: Option<String>, requ
             }
         }
         if active.is_some() && active != state.active {
-            state.requested += 1;
+            state.request_scan(Scope::Everything);
         } else if active.is_none() && role != Role::Undecided {
             state.answered = state.answered.max(request);
         }

@@ -1,12 +1,14 @@
-//! The operating system's reports of changes in a folder. They only trigger scans, so a lost one costs nothing but time.
+//! The operating system's reports of changes in a folder. They tell a scan where to look, and a
+//! lost one waits for the next scan of everything.
 //!
 //! Linux does not go through `notify`, which subscribes to every `open`. A scan would wake its thread for each file, and could overflow
 //! the queue and so trigger the next scan.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fmt::Display;
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -22,9 +24,38 @@ use super::lock;
 /// A scan waits until nothing has changed for this long, since a file that is being written can't be indexed.
 const QUIET: Duration = Duration::from_millis(500);
 const DELAY_MAX: Duration = Duration::from_secs(15);
+/// After more changes than this, a scan lists everything.
+const PATHS_MAX: usize = 10_000;
+
+/// What may have changed, and so has to be scanned.
+pub(super) enum Scope {
+    /// Files and folders, relative to the root.
+    Paths(BTreeSet<PathBuf>),
+    Everything,
+}
+
+impl Default for Scope {
+    fn default() -> Self {
+        Self::Paths(BTreeSet::new())
+    }
+}
+
+impl Scope {
+    pub fn add(&mut self, other: Self) {
+        match (&mut *self, other) {
+            (Self::Paths(paths), Self::Paths(more)) if paths.len() + more.len() <= PATHS_MAX => {
+                paths.extend(more);
+            }
+            _ => *self = Self::Everything,
+        }
+    }
+}
 
 pub(super) struct Notifications {
     backend: Backend,
+    /// By the number of their watch. A folder that was renamed, or is mounted twice, has several
+    /// paths.
+    folders: Mutex<BTreeMap<i32, Vec<PathBuf>>>,
     has_warned: AtomicBool,
 }
 
@@ -47,46 +78,85 @@ impl Notifications {
                 Backend::None
             }
         };
-        Self { backend, has_warned: AtomicBool::new(false) }
+        Self { backend, folders: Mutex::default(), has_warned: AtomicBool::new(false) }
     }
 
     /// Returns when something has changed, and the changes have paused.
-    pub async fn changed(&self) {
+    pub async fn changed(&self) -> Scope {
         let mut first: Option<Instant> = None;
+        let mut scope = Scope::default();
         loop {
             sleep(QUIET).await;
-            let has_changed: bool = match &self.backend {
+            let reported: Option<Scope> = match &self.backend {
                 Backend::None => std::future::pending().await,
-                Backend::EachFolder(watches) => watches.take_changes(matters),
+                Backend::EachFolder(watches) => self.take_reports(watches),
                 Backend::WholeTree { has_changed, .. } => {
-                    has_changed.swap(false, Ordering::Relaxed)
+                    has_changed.swap(false, Ordering::Relaxed).then_some(Scope::Everything)
                 }
             };
+            let has_changed = reported.is_some();
+            scope.add(reported.unwrap_or_default());
+
             first = first.or(has_changed.then(Instant::now));
             if first.is_some_and(|first| !has_changed || first.elapsed() >= DELAY_MAX) {
-                return;
+                return scope;
             }
         }
     }
 
-    /// Watches a folder that a scan is about to list. Every scan does this again, since an unmount ends the watches. Blocks.
-    pub fn watch(&self, folder: &Path, is_root: bool) {
-        match &self.backend {
-            Backend::EachFolder(watches) => {
-                let added = watches.add(folder);
-                // The scan reports a folder that can't be read.
-                if added.is_err_and(|error| error.kind() == ErrorKind::StorageFull) {
-                    self.warn_once(&"too many subfolders; raise fs.inotify.max_user_watches");
+    /// A watch without a path is of a folder that has left the source, or that the running scan has
+    /// yet to list.
+    fn take_reports(&self, watches: &FolderWatches) -> Option<Scope> {
+        let folders = lock(&self.folders);
+        let mut paths = BTreeSet::new();
+        let is_complete = watches.take_events(|watch, name| {
+            for folder in folders.get(&watch).into_iter().flatten() {
+                match name {
+                    Some(name) => paths.extend(matters(name).then(|| folder.join(name))),
+                    None => paths.extend([folder.clone()]),
                 }
             }
-            Backend::WholeTree { watcher, has_changed } if is_root => {
-                match watch_tree(folder, has_changed.clone()) {
+        });
+
+        if !is_complete {
+            return Some(Scope::Everything);
+        }
+        (!paths.is_empty()).then_some(Scope::Paths(paths))
+    }
+
+    /// For a scan that is about to list, and so to watch, every folder.
+    pub fn forget_folders(&self) {
+        lock(&self.folders).clear();
+    }
+
+    /// Watches a folder that a scan is about to list. Every scan does this again, since an unmount
+    /// ends the watches. Returns whether changes in it will be reported by their paths. Blocks.
+    pub fn watch(&self, root: &Path, folder: &Path) -> bool {
+        match &self.backend {
+            Backend::EachFolder(watches) => match watches.watch(&root.join(folder)) {
+                Ok(watch) => {
+                    let mut folders = lock(&self.folders);
+                    let paths = folders.entry(watch).or_insert_with(|| vec![folder.to_owned()]);
+                    if paths.iter().all(|path| path != folder) {
+                        paths.push(folder.to_owned());
+                    }
+                    return true;
+                }
+                Err(error) if error.kind() == ErrorKind::StorageFull => {
+                    self.warn_once(&"too many subfolders; raise fs.inotify.max_user_watches");
+                }
+                // The scan reports a folder that can't be read.
+                Err(_) => {}
+            },
+            Backend::WholeTree { watcher, has_changed } if folder.as_os_str().is_empty() => {
+                match watch_tree(root, has_changed.clone()) {
                     Ok(new) => *lock(watcher) = Some(new),
                     Err(error) => self.warn_once(&error),
                 }
             }
             _ => {}
         }
+        false
     }
 
     fn warn_once(&self, reason: &dyn Display) {

@@ -1,14 +1,17 @@
 //! Brings a source's items up to date with its folder.
 //!
-//! A scan keeps nothing that the next one needs: each starts from the replicated state, so one that is interrupted loses no item and
-//! adds none twice. It never deletes an item.
+//! Each scan starts from the replicated state, so one that is interrupted loses no item and adds
+//! none twice. It never deletes an item. What a scan leaves to the next only saves work.
 
 mod absent;
+mod cache;
 mod deferred;
+mod merges;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::mem::take;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,14 +23,17 @@ use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use tokio::time::{Instant, sleep, timeout};
 
+use self::cache::Cache;
+use self::deferred::Deferred;
 use super::Sources;
 use super::arrivals::Arrivals;
 use super::batch::Batch;
 use super::folder::{Folder, Unindexed};
 use super::headers::{self, Entries, Skip};
-use super::identity::{self, Candidates, Keys};
+use super::identity::{Candidates, Keys};
+use super::notifications::Scope;
 use super::root::{Lane, Root, not_responding};
-use super::walk::{Changed, Walk};
+use super::walk::{Changed, KnownFiles, Layout, Walk};
 use super::writing::{QUIET_LONG, QUIET_SHORT, Writers};
 use crate::library::changes::Changes;
 use crate::library::details::albums;
@@ -43,23 +49,33 @@ const FOLLOW_UP_AFTER: Duration = Duration::from_secs(10);
 
 /// Scans a folder whenever that is requested while this node reads its source.
 pub(super) async fn run(sources: &Sources, folder: &Folder) {
-    let mut merged_at = None;
+    let mut cache = Cache::default();
+    // Only a scan that ends well leaves one.
+    let mut last_layout = Layout::default();
     loop {
         until_due(folder).await;
-        let (active, request) = {
-            let state = folder.state.borrow();
-            (state.active, state.requested)
-        };
+        let mut active = None;
+        let mut request = 0;
+        let mut scope = Scope::default();
+        folder.state.send_modify(|state| {
+            active = state.active;
+            request = state.requested;
+            scope = take(&mut state.scope);
+        });
+        let layout = take(&mut last_layout).without(&scope);
         let Some(source) = active else { continue };
+
         let scanned = tokio::select! {
             biased;
             () = folder.until(|state| state.active != active) => continue,
             () = until_hung(&folder.root) => Err(not_responding()),
-            scanned = Box::pin(scan(sources, folder, source, &mut merged_at)) => scanned,
+            scanned = Box::pin(scan(sources, folder, source, layout, &mut cache)) => scanned,
         };
         match scanned {
-            Ok(()) => {
-                folder.state.send_modify(|state| state.answered = state.answered.max(request))
+            Ok(layout) => {
+                last_layout = layout;
+                folder.state.send_modify(|state| state.answered = state.answered.max(request));
+                cache.follow(&sources.changes, source).await;
             }
             Err(error) => {
                 let problem = format!("the scan was interrupted, and will continue: {error}");
@@ -75,7 +91,8 @@ async fn until_due(folder: &Folder) {
     let requested = || folder.until(|it| it.active.is_some() && it.answered < it.requested);
     let has_unfinished = folder.state.borrow().has_unfinished;
     if has_unfinished && timeout(FOLLOW_UP_AFTER, requested()).await.is_err() {
-        folder.request_scan();
+        // The layout lacks the folders of those files.
+        folder.request_scan_of(Scope::default());
     }
     requested().await;
 }
@@ -88,20 +105,23 @@ async fn until_hung(root: &Root) {
     }
 }
 
-/// `merged_at` is the source's count of batches, and the absent sources, at the last search for merges.
+/// Skips the folders of `layout`, and returns those that the next scan may skip.
 async fn scan(
     sources: &Sources,
     folder: &Folder,
     source: SourceId,
-    merged_at: &mut Option<(u64, BTreeSet<SourceId>)>,
-) -> Result<(), ApiError> {
+    layout: Layout,
+    cache: &mut Cache,
+) -> Result<Layout, ApiError> {
     let began = Instant::now();
-    let changes = &sources.changes;
-    let mut scan = Scan::new(sources, folder, source).await?;
-    // A new file may be any known one that has moved, so known sources are listed completely before a file is read.
-    while !scan.walk.is_done() && scan.walk.unseen().next().is_some() {
-        scan.list().await?;
+    let mut scan = Scan::new(sources, folder, source, layout, &mut cache.files).await?;
+    scan.list_known().await?;
+    if scan.walk.has_skipped_folders && scan.walk.unseen().next().is_some() {
+        // A file that is gone may have moved to a folder whose report is still to come.
+        scan = Scan::new(sources, folder, source, Layout::default(), &mut cache.files).await?;
+        scan.list_known().await?;
     }
+
     scan.find_candidates().await?;
     scan.read_changed().await?;
     while !scan.walk.is_done() && !scan.is_full {
@@ -119,19 +139,12 @@ async fn scan(
             .filter(|it| it.server.is_none() && it.location != folder.location);
         others.for_each(Folder::request_scan);
     }
-    let absent = sources.absent_sources(&changes.group.read(Shard::clone));
-    if *merged_at != Some((scan.batch.number(), absent.clone())) {
-        let library = changes.group.read(|state| state.library().clone());
-        for merge in changes.compute(move || identity::merges(&library)).await? {
-            scan.batch.merge(merge).await?;
-        }
-        scan.batch.commit().await?;
-        sources.merge_doubles((folder, source), &absent, &mut scan.batch).await?;
-        *merged_at = Some((scan.batch.number(), absent));
-    }
-    albums::regroup(changes, scan.library.clone()).await?;
+
+    scan.merge(&mut cache.merge_search).await?;
+    albums::regroup(&sources.changes, scan.library.clone()).await?;
+    let layout = scan.take_layout();
     scan.publish(began.elapsed());
-    Ok(())
+    Ok(layout)
 }
 
 struct Scan<'a> {
@@ -147,7 +160,7 @@ struct Scan<'a> {
     arrivals: Arrivals,
     has_arrivals: bool,
     /// The songs of files that may belong to a candidate, which only all files together can tell.
-    deferred: Vec<Vec<(Keys, ItemDetails)>>,
+    deferred: Vec<Vec<Deferred>>,
     entries_per_step: usize,
     files_read: usize,
     /// How many more items the library may get.
@@ -155,7 +168,8 @@ struct Scan<'a> {
     is_full: bool,
     /// How long a file must have been unchanged.
     quiet: Duration,
-    has_unfinished: bool,
+    /// The files that are being written.
+    unfinished: Vec<PathBuf>,
 }
 
 impl<'a> Scan<'a> {
@@ -163,25 +177,41 @@ impl<'a> Scan<'a> {
         sources: &'a Sources,
         folder: &'a Folder,
         source: SourceId,
+        mut layout: Layout,
+        known: &mut KnownFiles,
     ) -> Result<Self, ApiError> {
         let changes = &sources.changes;
         sources.drop_unconfigured().await?;
         let library = changes.current().await?.library().clone();
-        let (known, notifications) = (library.clone(), folder.notifications.clone());
+        let notifications = folder.notifications.clone();
         let unindexed = folder.state.borrow().unindexed.clone();
         let is_patient = {
             let state = folder.state.borrow();
             state.is_unattended || state.has_unfinished
         };
         let is_first = folder.state.borrow().scanned_unix == 0;
+
         let level = changes.group.read(Shard::level);
+        if folder.state.borrow().scan_level != Some(level) {
+            layout = Layout::default();
+        }
         folder.state.send_modify(|state| state.scan_level = Some(level));
-        let walk = folder.root.clone().run(Lane::Scan, move |root| {
-            let walk = Walk::new(root).map(|walk| walk.at_level(level));
-            walk.map(|walk| walk.for_scan((&known, source), unindexed, notifications, is_first))
-        });
+
+        let current = library.clone();
+        let mut files = take(known);
+        let begin = move |root: &Root| {
+            files.follow(&current, source);
+            let walk = Walk::new(root).map(|walk| {
+                let walk = walk.at_level(level).for_scan(&files, layout, unindexed, notifications);
+                if is_first { walk.with_incomplete_images(&files) } else { walk }
+            });
+            (walk, files)
+        };
+        let (walk, files) = folder.root.clone().run(Lane::Scan, begin).await?;
+        *known = files;
+
         Ok(Self {
-            walk: walk.await?.map_err(unlistable)?,
+            walk: walk.map_err(unlistable)?,
             batch: Batch::new(changes, source, library.source(source).map_or(0, |it| it.batches)),
             space: 0,
             candidates: Candidates::default(),
@@ -193,12 +223,20 @@ impl<'a> Scan<'a> {
             files_read: 0,
             is_full: false,
             quiet: if is_patient { QUIET_LONG } else { QUIET_SHORT },
-            has_unfinished: false,
+            unfinished: Vec::new(),
             changes,
             folder,
             source,
             library,
         })
+    }
+
+    /// A new file may be any known one that has moved, so those are found before a file is read.
+    async fn list_known(&mut self) -> Result<(), ApiError> {
+        while !self.walk.is_done() && self.walk.unseen().next().is_some() {
+            self.list().await?;
+        }
+        Ok(())
     }
 
     async fn list(&mut self) -> Result<(), ApiError> {
@@ -290,7 +328,8 @@ impl<'a> Scan<'a> {
             }
             let may_match = |keys: &Keys| own.may_match(keys) || arrivals.may_match(keys);
             if item.is_none() && (must_wait || keys.iter().any(may_match)) {
-                self.deferred.push(keys.into_iter().zip(songs).collect());
+                let songs = keys.into_iter().zip(&songs);
+                self.deferred.push(songs.map(|(keys, song)| Deferred::new(keys, song)).collect());
                 return Ok(());
             }
         }
@@ -307,6 +346,16 @@ impl<'a> Scan<'a> {
         self.batch.index(songs).await
     }
 
+    /// No report says when a file can be read or the library has space, so every scan looks.
+    fn take_layout(&mut self) -> Layout {
+        if self.is_full {
+            return Layout::default();
+        }
+        let mut layout = take(&mut self.walk.layout);
+        self.walk.obstacles.keys().chain(&self.unfinished).for_each(|path| layout.forget(path));
+        layout
+    }
+
     fn publish(self, took: Duration) {
         let (source, limit) = (&self.folder.settings.name, self.folder.settings.items_max);
         let mut problem = String::new();
@@ -317,13 +366,14 @@ impl<'a> Scan<'a> {
             tracing::warn!(source, "{problem}");
         }
         let (files, read, took_ms) = (self.walk.files, self.files_read, took.as_millis() as u64);
-        tracing::info!(source, files, read, took_ms, "scanned a music folder");
+        let listed = self.walk.folders_listed;
+        tracing::info!(source, files, listed, read, took_ms, "scanned a music folder");
         self.folder.state.send_modify(|state| {
             state.scan_problem = problem;
             state.scanned_unix = self.changes.world.clock.unix_secs();
             state.unindexed = Arc::new(self.walk.unindexed);
             state.obstacles = self.walk.obstacles;
-            state.has_unfinished = self.has_unfinished;
+            state.has_unfinished = !self.unfinished.is_empty();
         });
     }
 }

@@ -1,5 +1,7 @@
 //! Lists a music folder a few entries at a time, and finds the files that differ from the catalog. It reads no file.
 
+mod known;
+mod layout;
 mod pictures;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,10 +13,14 @@ use std::sync::{Arc, OnceLock};
 use jam_files::{cue, names};
 use jam_media::SECTORS_PER_SEC;
 use jam_proto::level::FeatureLevel;
-use jam_proto::library::{ItemId, Library, SourceId};
+use jam_proto::library::ItemId;
 use jam_proto::limits::SONG_SECS_MAX;
 use jam_world::{FileKind, Stat};
 
+pub(super) use self::known::KnownFiles;
+use self::known::Unseen;
+pub(super) use self::layout::Layout;
+use self::layout::subtree;
 use self::pictures::{File, Pictures};
 use super::folder::Unindexed;
 use super::notifications::Notifications;
@@ -24,6 +30,8 @@ use super::stamp;
 
 /// This also ends a cycle of mounts, or of links that a file server resolves.
 const DEPTH_MAX: usize = 32;
+
+type Entries = Vec<(OsString, io::Result<Stat>)>;
 
 /// A file that is new or has changed.
 pub(super) struct Changed {
@@ -65,8 +73,7 @@ struct Pending {
 #[derive(Default)]
 pub(super) struct Walk {
     pending: Vec<Pending>,
-    /// The items whose files were not listed yet, with their stamps.
-    unseen: BTreeMap<Vec<u8>, Vec<(ItemId, u64)>>,
+    unseen: Unseen,
     unindexed_before: Arc<BTreeMap<PathBuf, Unindexed>>,
     /// The images that are read although they have not changed.
     incomplete: BTreeSet<Vec<u8>>,
@@ -78,7 +85,12 @@ pub(super) struct Walk {
     pub obstacles: BTreeMap<PathBuf, Obstacle>,
     /// The items at and below those paths.
     pub unreachable: BTreeSet<ItemId>,
+    /// Also those of the folders that were skipped.
     pub files: u32,
+    pub folders_listed: u32,
+    pub has_skipped_folders: bool,
+    /// Says which folders to skip, and gains those that are listed.
+    pub layout: Layout,
     /// Part of every stamp, so that another value has all files read again.
     salt: u32,
 }
@@ -92,27 +104,27 @@ impl Walk {
         Ok(Self { pending: vec![Pending::default()], real_root, data, ..Self::default() })
     }
 
-    /// Leaves out the files that are known, and watches the folders.
-    /// Why a track was left out is not stored, so the first scan since the node's start reads its image again.
+    /// Leaves out the files that are known and the folders of `layout`, and watches the others.
     pub fn for_scan(
-        mut self,
-        (library, source): (&Library, SourceId),
+        self,
+        known: &KnownFiles,
+        layout: Layout,
         unindexed_before: Arc<BTreeMap<PathBuf, Unindexed>>,
         notifications: Arc<Notifications>,
-        is_first: bool,
     ) -> Self {
-        let mut images = BTreeMap::<Vec<u8>, BTreeSet<(u32, u32)>>::new();
-        for item in library.items().filter(|it| it.source == Some(source) && !it.is_missing) {
-            let file = item.details().file.unwrap_or_default();
-            let sectors = (file.cue_start, file.cue_end);
-            if is_first && sectors != (0, 0) {
-                images.entry(file.path.clone()).or_default().insert(sectors);
-            }
-            self.unseen.entry(file.path).or_default().push((item.id, file.stamp));
+        if layout.is_empty() {
+            notifications.forget_folders();
         }
+        let notifications = Some(notifications);
+        Self { unseen: known.unseen(), layout, unindexed_before, notifications, ..self }
+    }
+
+    /// Why a track was left out is not stored, so the first scan since the node's start reads its
+    /// image again.
+    pub fn with_incomplete_images(self, known: &KnownFiles) -> Self {
+        let mut images = known.images();
         images.retain(|_, tracks| lacks_long_track(tracks));
-        self.incomplete = images.into_keys().collect();
-        Self { unindexed_before, notifications: Some(notifications), ..self }
+        Self { incomplete: images.into_keys().collect(), ..self }
     }
 
     /// Files that were read at a feature level that stores less of each header count as changed.
@@ -126,7 +138,7 @@ impl Walk {
 
     /// Once it is done, these are the items whose files are gone.
     pub fn unseen(&self) -> impl Iterator<Item = ItemId> {
-        self.unseen.values().flatten().map(|(id, _)| *id)
+        self.unseen.ids()
     }
 
     /// Lists folders until it has seen about so many entries. Fails only if the root does. Blocks.
@@ -134,32 +146,75 @@ impl Walk {
         while entries > 0
             && let Some(folder) = self.pending.pop()
         {
-            let is_root = folder.path.as_os_str().is_empty();
+            if self.skip_if_unchanged(&folder) {
+                continue;
+            }
+
+            let mut is_watched = false;
             let listed = root.guarded(&folder.path, || {
-                let path = root.path.join(&folder.path);
                 if let Some(notifications) = &self.notifications {
-                    notifications.watch(&path, is_root);
+                    is_watched = notifications.watch(&root.path, &folder.path);
                 }
-                root.world.disk.entries(&path)
+                root.world.disk.entries(&root.path.join(&folder.path))
             });
+            self.folders_listed += 1;
             entries = entries.saturating_sub(1 + listed.as_ref().map_or(0, Vec::len));
             match listed {
-                Ok(listed) => self.visit(root, folder, listed),
-                Err(error) if is_root => return Err(error),
+                Ok(listed) => self.visit(root, folder, listed, is_watched),
+                Err(error) if folder.path.as_os_str().is_empty() => return Err(error),
                 Err(error) => self.failed(folder.path, &error, Obstacle::Listing),
             }
         }
         Ok(())
     }
 
-    fn visit(
-        &mut self,
-        root: &Root,
-        folder: Pending,
-        mut listed: Vec<(OsString, io::Result<Stat>)>,
-    ) {
+    /// Takes over what the last scan has found in a folder and below it.
+    fn skip_if_unchanged(&mut self, folder: &Pending) -> bool {
+        let Some(listed) = self.layout.unchanged(&folder.path, folder.cover.as_ref()) else {
+            return false;
+        };
+        pass_cover_on(&mut self.pending, folder, listed.cover.as_ref());
+
+        let unindexed = subtree(&self.unindexed_before, &folder.path);
+        self.unindexed.extend(unindexed.map(|(path, why)| (path.clone(), why.clone())));
+        self.unseen.take_folder(&folder.path);
+        self.files += self.layout.files_in(&folder.path);
+        self.has_skipped_folders = true;
+        true
+    }
+
+    fn visit(&mut self, root: &Root, folder: Pending, mut listed: Entries, is_watched: bool) {
         listed.retain(|(name, _)| !names::is_litter(name));
         listed.sort_by(|one, other| names::natural_order(&one.0, &other.0));
+        let is_link = |stat: &Stat| stat.kind == FileKind::Link;
+        let has_links = listed.iter().any(|(_, stat)| stat.as_ref().is_ok_and(is_link));
+
+        self.unseen.enter(&folder.path);
+        let (files, folders) = self.classify(root, &folder, listed);
+        let pictures = Pictures::find(root, &folder.path, &files, &folders);
+        pass_cover_on(&mut self.pending, &folder, pictures.cover.as_ref());
+        let below = |path| Pending { path, cover: pictures.cover.clone() };
+        self.pending.extend(folders.into_iter().rev().map(below));
+
+        let files_before = self.files;
+        self.compare(files, &pictures, folder.cover.as_ref());
+
+        // A change behind a link is reported at its target, if at all.
+        if is_watched && !has_links {
+            let files = self.files - files_before;
+            self.layout.insert(&folder.path, folder.cover.as_ref(), pictures.cover, files);
+        } else {
+            self.layout.forget_ancestors(&folder.path);
+        }
+    }
+
+    /// Returns the usable files and subfolders.
+    fn classify(
+        &mut self,
+        root: &Root,
+        folder: &Pending,
+        listed: Entries,
+    ) -> (Vec<File>, Vec<PathBuf>) {
         let (mut files, mut folders) = (Vec::new(), Vec::new());
         for (name, stat) in listed {
             let path = child(&folder.path, &name);
@@ -181,17 +236,7 @@ impl Walk {
                 Err(error) => self.failed(path, &error, Obstacle::Listing),
             }
         }
-        let pictures = Pictures::find(root, &folder.path, &files, &folders);
-        if let Some(next) = self.pending.last_mut()
-            && next.cover.is_none()
-            && next.path.parent() == folder.path.parent()
-            && folder.path.iter().count() > 1
-        {
-            next.cover = folder.cover.clone().or_else(|| pictures.cover.clone());
-        }
-        let below = |path| Pending { path, cover: pictures.cover.clone() };
-        self.pending.extend(folders.into_iter().rev().map(below));
-        self.compare(files, &pictures, folder.cover);
+        (files, folders)
     }
 
     /// The file behind a link. `None`: the walk reaches the target by its own path, so it is indexed once.
@@ -215,19 +260,19 @@ impl Walk {
     /// Whether a link that has led to a song may do so again.
     fn is_outage(&self, link: &Path, error: &io::Error) -> bool {
         !matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidInput)
-            && self.unseen.contains_key(link.as_os_str().as_encoded_bytes())
+            && self.unseen.has_file(link)
     }
 
-    fn compare(&mut self, mut files: Vec<File>, pictures: &Pictures, above: Option<File>) {
+    fn compare(&mut self, mut files: Vec<File>, pictures: &Pictures, above: Option<&File>) {
         files.retain(|(path, _)| {
             names::is_cue_sheet(name(path)) || !names::is_companion(name(path))
         });
         let sheets = files.iter().filter(|(path, _)| names::is_cue_sheet(name(path)));
         let mix = |all: u32, (path, stat): &File| all ^ stamp::with_path(path, stat) as u32;
         let companions =
-            sheets.clone().chain(pictures.cover.as_ref().or(above.as_ref())).fold(self.salt, mix);
+            sheets.clone().chain(pictures.cover.as_ref().or(above)).fold(self.salt, mix);
         let siblings = Arc::new(Siblings {
-            cover_above: above.as_ref().map(|(path, _)| path.clone()),
+            cover_above: above.map(|(path, _)| path.clone()),
             sheets: sheets.map(|(path, _)| path.clone()).collect(),
             names: files.iter().map(|(path, _)| name(path).to_owned()).collect(),
             images: OnceLock::new(),
@@ -236,15 +281,15 @@ impl Walk {
             self.files += 1;
             let own = pictures.of_song(&path);
             let stamp = stamp::of(&stat, own.into_iter().fold(companions, mix));
-            let known = self.unseen.remove(path.as_os_str().as_encoded_bytes()).unwrap_or_default();
+            let known = self.unseen.take_file(&path);
             let verdict = self.unindexed_before.get(&path).filter(|it| it.stamp == Some(stamp));
-            let has_changed = known.iter().any(|(_, indexed)| *indexed != stamp)
+            let has_changed = known.iter().any(|item| item.stamp != stamp)
                 || self.incomplete.contains(path.as_os_str().as_encoded_bytes());
             if let Some(verdict) = verdict.filter(|_| !has_changed) {
                 self.unindexed.insert(path, verdict.clone());
             } else if known.is_empty() || has_changed {
-                let (items, siblings) =
-                    (known.iter().map(|(id, _)| *id).collect(), siblings.clone());
+                let items = known.iter().map(|item| item.id).collect();
+                let siblings = siblings.clone();
                 let cover = own.or(pictures.cover.as_ref()).map(|(path, _)| path.clone());
                 self.changed.push(Changed { cover, path, stat, stamp, items, siblings });
             }
@@ -256,19 +301,25 @@ impl Walk {
         if error.kind() == io::ErrorKind::NotFound {
             return;
         }
-        let bytes = path.as_os_str().as_encoded_bytes();
-        // '0' follows '/'.
-        let below = self.unseen.range([bytes, b"/"].concat()..[bytes, b"0"].concat());
-        for key in below.map(|(key, _)| key.clone()).chain([bytes.to_vec()]).collect::<Vec<_>>() {
-            let items = self.unseen.remove(&key).unwrap_or_default();
-            self.unreachable.extend(items.into_iter().map(|(id, _)| id));
-        }
+        let items = self.unseen.take_file(&path).into_iter().chain(self.unseen.take_folder(&path));
+        self.unreachable.extend(items.map(|item| item.id));
         self.obstacles.insert(path.clone(), obstacle);
         self.skip(path, format!("it can't be read: {error}"));
     }
 
     fn skip(&mut self, path: PathBuf, reason: String) {
         self.unindexed.insert(path, Unindexed { stamp: None, reason: Some(reason) });
+    }
+}
+
+/// Offers a folder's cover to the next folder beside it, except at the top of the source.
+fn pass_cover_on(pending: &mut [Pending], folder: &Pending, own: Option<&File>) {
+    if let Some(next) = pending.last_mut()
+        && next.cover.is_none()
+        && next.path.parent() == folder.path.parent()
+        && folder.path.iter().count() > 1
+    {
+        next.cover = folder.cover.as_ref().or(own).cloned();
     }
 }
 

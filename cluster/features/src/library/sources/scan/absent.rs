@@ -21,7 +21,7 @@ impl Scan<'_> {
                 Unindexed { stamp: None, reason: Some(reason) }
             }
             Skip::Unfinished => {
-                self.has_unfinished = true;
+                self.unfinished.push(file.path.clone());
                 self.walk.unreachable.extend(&file.items);
                 let reason = "it is still being written, and is read when it is complete";
                 Unindexed { stamp: None, reason: Some(reason.to_owned()) }

@@ -7,13 +7,31 @@ use std::mem::take;
 use jam_engine::error::api_error::ApiError;
 use jam_proto::library::ItemId;
 use jam_proto::wire::log::v1::ItemDetails;
+use prost::Message;
 
 use super::Scan;
 use crate::library::sources::arrivals::Subfolders;
+use crate::library::sources::identity::Keys;
+
+/// A song of a deferred file. A whole library may have moved, so its details are kept encoded.
+pub(super) struct Deferred {
+    keys: Keys,
+    details: Vec<u8>,
+}
+
+impl Deferred {
+    pub fn new(keys: Keys, details: &ItemDetails) -> Self {
+        Self { keys, details: details.encode_to_vec() }
+    }
+
+    fn details(&self) -> ItemDetails {
+        ItemDetails::decode(&self.details[..]).expect("`new` has encoded them")
+    }
+}
 
 impl Scan<'_> {
     pub(super) async fn match_deferred(&mut self) -> Result<(), ApiError> {
-        let keys: Vec<_> = self.deferred.iter().flatten().map(|(keys, _)| *keys).collect();
+        let keys: Vec<_> = self.deferred.iter().flatten().map(|song| song.keys).collect();
         let (mut own, files) = (take(&mut self.candidates), keys.clone());
         let (items, own) = self.changes.compute(move || (own.assign(&files), own)).await?;
         self.candidates = own;
@@ -27,27 +45,27 @@ impl Scan<'_> {
             (items.into_iter(), arrived.into_iter(), Vec::new());
         for file in take(&mut self.deferred) {
             let mut next = || items.next()?.or_else(|| arrived.next()?);
-            let songs: Vec<_> = file.into_iter().map(|(_, song)| (next(), song)).collect();
-            match songs.iter().any(|(item, _)| item.is_some()) {
-                true => self.index(songs).await?,
-                false => new.push(songs),
+            let ids: Vec<Option<ItemId>> = file.iter().map(|_| next()).collect();
+            if ids.iter().any(Option::is_some) {
+                let songs = ids.into_iter().zip(file.iter().map(Deferred::details)).collect();
+                self.index(songs).await?;
+            } else {
+                new.push(file);
             }
         }
         self.index_new(new).await
     }
 
     /// Comes after the moved songs, which may have made a subfolder a restricted one.
-    async fn index_new(
-        &mut self,
-        files: Vec<Vec<(Option<ItemId>, ItemDetails)>>,
-    ) -> Result<(), ApiError> {
+    async fn index_new(&mut self, files: Vec<Vec<Deferred>>) -> Result<(), ApiError> {
         if files.is_empty() {
             return Ok(());
         }
         self.batch.commit().await?;
         let (library, source) = (self.changes.group.read(|it| it.library().clone()), self.source);
         let subfolders = self.changes.compute(move || Subfolders::of(&library, source)).await?;
-        for songs in files {
+        for file in files {
+            let songs = Vec::from_iter(file.iter().map(|song| (None, song.details())));
             let Some((_, first)) = songs.first() else { continue };
             let mut earlier: BTreeSet<_> = self.arrivals.restricting(first).collect();
             earlier.extend(subfolders.restricting(first).iter().copied());

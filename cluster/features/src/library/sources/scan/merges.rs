@@ -1,0 +1,44 @@
+//! After a scan, merges the songs that are in the catalog twice because they have moved.
+
+use std::collections::BTreeSet;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::library::{Library, SourceId};
+use jam_proto::shard::Shard;
+
+use super::Scan;
+use crate::library::sources::identity;
+
+/// What the last search for merges has seen.
+pub(super) struct MergeSearch {
+    library: Library,
+    /// Of the scanned source.
+    batches: u64,
+    absent_sources: BTreeSet<SourceId>,
+}
+
+impl Scan<'_> {
+    pub(super) async fn merge(&mut self, last: &mut Option<MergeSearch>) -> Result<(), ApiError> {
+        let state = self.changes.group.read(Shard::clone);
+        let absent_sources = self.sources.absent_sources(&state);
+        if let Some(last) = last
+            && last.batches == self.batch.number()
+            && last.absent_sources == absent_sources
+        {
+            return Ok(());
+        }
+
+        let earlier = last.take().map(|last| last.library).unwrap_or_default();
+        let library = state.library().clone();
+        let find = move || identity::merges_since(state.library(), &earlier);
+        for merge in self.changes.compute(find).await? {
+            self.batch.merge(merge).await?;
+        }
+        self.batch.commit().await?;
+
+        let scanned = (self.folder, self.source);
+        self.sources.merge_doubles(scanned, &absent_sources, &mut self.batch).await?;
+        *last = Some(MergeSearch { library, batches: self.batch.number(), absent_sources });
+        Ok(())
+    }
+}
