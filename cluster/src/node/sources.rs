@@ -25,7 +25,7 @@ impl Parts {
         tasks.spawn(sources.clone().run());
         tasks.spawn(self.leader(&changes.group).repeat(MarkSourcesOffline::default()));
         tasks.spawn(sources.clone().rescan_after_upgrade());
-        let regrouping = RegroupAlbums::new(changes.clone(), blobs.clone());
+        let regrouping = RegroupAlbums::new(sources.regrouper.clone(), blobs.clone());
         tasks.spawn(self.leader(&changes.group).repeat(regrouping));
         let service =
             Arc::new(SourcesService { changes: changes.clone(), sources: sources.clone() });

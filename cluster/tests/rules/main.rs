@@ -60,6 +60,7 @@ mod polling;
 mod presence;
 mod queueing;
 mod radio;
+mod regrouping;
 mod restarts;
 mod room_rules;
 mod scans;

@@ -58,11 +58,13 @@ pub use self::relay::Sound;
 pub(super) use self::stamp::has_size_and_times;
 pub use self::status::summarize;
 use super::changes::Changes;
+use super::details::albums::Regrouper;
 
 /// The sources of all nodes, as one node reaches them.
 pub struct Sources {
     changes: Changes,
     blobs: Arc<Blobs>,
+    pub regrouper: Arc<Regrouper>,
     /// This node's own.
     folders: Vec<Folder>,
     channels: ChannelPool,
@@ -90,6 +92,7 @@ impl Sources {
             sounds: relay::OpenSounds::default(),
             thumbnails: covers::Thumbnails::default(),
             upgrade_deadline: OnceLock::new(),
+            regrouper: Arc::new(Regrouper::new(changes.clone(), data)),
             changes,
             blobs,
         })

@@ -8,9 +8,12 @@ pub(crate) mod books;
 pub mod job;
 mod join;
 mod parts;
+mod regrouper;
 mod song;
+mod survey;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::level::FeatureLevel;
@@ -21,7 +24,9 @@ use jam_proto::wire::log::v1::library_change::Kind;
 use jam_proto::wire::log::v1::{Credit, Encoding, ItemDetails, RegroupItems, RegroupedItem};
 use prost::Message;
 
+pub use self::regrouper::Regrouper;
 use self::song::Song;
+use self::survey::Survey;
 use super::album_credit::AlbumCredit;
 use super::hash;
 use crate::library::changes::{Changes, operation};
@@ -29,6 +34,8 @@ use crate::library::changes::{Changes, operation};
 const BATCH_BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
 /// Bounds the comparisons among thousands of songs or folders with the same tags.
 const COMPARED_MAX: usize = 32;
+/// Bounds the memory for rewritten entries.
+const TITLES_PER_STEP: usize = 200;
 
 /// Regroups the artists and albums whose songs have changed since `earlier`.
 pub async fn regroup(changes: &Changes, earlier: Library) -> Result<(), ApiError> {
@@ -36,15 +43,29 @@ pub async fn regroup(changes: &Changes, earlier: Library) -> Result<(), ApiError
     if state.level() < FeatureLevel::HOUSEHOLD || state.library().revision() == earlier.revision() {
         return Ok(());
     }
-    let known = earlier.clone();
-    let merge = move || artists::merged(state.library(), &known);
-    commit(changes, changes.compute(merge).await?).await?;
+    let survey = changes.compute(move || Survey::new(&state, &earlier)).await?;
+    correct(changes, survey.respelled, survey.wrong_titles).await
+}
+
+/// Commits what a [`Survey`] has found. The artists come first, since albums depend on their keys.
+async fn correct(
+    changes: &Changes,
+    respelled: Vec<RegroupedItem>,
+    titles: BTreeSet<u64>,
+) -> Result<(), ApiError> {
+    commit(changes, respelled).await?;
+
     let state = changes.group.read(Shard::clone);
-    let find = move || {
-        let titles = changed_titles(state.library(), &earlier).into_iter();
-        titles.flat_map(|title| corrections(&state, title)).collect()
-    };
-    commit(changes, changes.compute(find).await?).await
+    for step in Vec::from_iter(titles).chunks(TITLES_PER_STEP) {
+        let state = state.clone();
+        let step = step.to_vec();
+        let find = move || {
+            let songs = |title| songs_titled(&state, title, |item| item.details());
+            step.into_iter().flat_map(|title| corrections(state.library(), songs(title))).collect()
+        };
+        commit(changes, changes.compute(find).await?).await?;
+    }
+    Ok(())
 }
 
 /// A file's new entry as the log takes it. An item stays where it was grouped unless the file now implies another album.
@@ -82,23 +103,27 @@ pub(crate) fn is_current(stored: ItemDetails, new: &ItemDetails) -> bool {
     }
 }
 
-fn changed_titles(library: &Library, earlier: &Library) -> BTreeSet<u64> {
-    let changed = library.changed_since(earlier).filter(|(old, new)| {
-        old.zip(*new).is_none_or(|(old, new)| {
-            !old.has_details_of(new) || song::is_present(old) != song::is_present(new)
-        })
-    });
-    let items = changed.flat_map(|(old, new)| old.into_iter().chain(new));
-    items.filter_map(|it| Some(it.details().grouping?.title_key)).filter(|key| *key != 0).collect()
+/// `None`: the song is on no album, or its entry is from an older release.
+fn title_key(song: &ItemDetails) -> Option<u64> {
+    song.grouping.map(|own| own.title_key).filter(|key| *key != 0)
+}
+
+/// The songs of one album title, by id. `decode` gives the details of an item.
+fn songs_titled<'a>(
+    state: &'a Shard,
+    title_key: u64,
+    mut decode: impl FnMut(&Arc<Item>) -> ItemDetails,
+) -> Vec<Song<'a>> {
+    let library = state.library();
+    let items = library.albums_titled(title_key).flat_map(|album| library.items_in(album));
+    let songs = items.filter_map(|item| Song::new(state, item, decode(item)));
+    let mut songs: Vec<_> = songs.filter(|song| song.own.title_key == title_key).collect();
+    songs.sort_by_key(|song| song.item.id);
+    songs
 }
 
 /// The entries to rewrite among the songs of one album title.
-fn corrections(state: &Shard, title_key: u64) -> Vec<RegroupedItem> {
-    let library = state.library();
-    let items = library.albums_titled(title_key).flat_map(|album| library.items_in(album));
-    let songs = items.filter_map(|item| Song::new(state, item));
-    let mut songs: Vec<_> = songs.filter(|song| song.own.title_key == title_key).collect();
-    songs.sort_by_key(|song| song.item.id);
+fn corrections(library: &Library, songs: Vec<Song<'_>>) -> Vec<RegroupedItem> {
     let mut albums = join::albums(parts::of(library, songs));
     albums.iter_mut().for_each(|album| album.sort_by_key(|song| song.item.id));
     albums.sort_by_key(|album| (!album.iter().any(|it| it.is_present), album[0].item.id));

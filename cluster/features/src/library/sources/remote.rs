@@ -22,7 +22,7 @@ const LOGIN_INTERVAL: Duration = Duration::from_secs(300);
 
 impl Sources {
     pub(super) async fn run_remote(&self, folder: &Folder, server: &Client) {
-        let scans = scan::run(&self.changes, folder, server);
+        let scans = scan::run(&self.changes, &self.regrouper, folder, server);
         tokio::join!(self.monitor_remote(folder, server), scans, folder.schedule());
     }
 

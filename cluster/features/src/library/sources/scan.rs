@@ -36,7 +36,6 @@ use super::root::{Lane, Root, not_responding};
 use super::walk::{Changed, KnownFiles, Layout, Walk};
 use super::writing::{QUIET_LONG, QUIET_SHORT, Writers};
 use crate::library::changes::Changes;
-use crate::library::details::albums;
 
 /// Steps start small, so that the first songs appear at once, and grow to spread the cost of a thread and a commit.
 const STEP_MIN: usize = 8;
@@ -141,7 +140,7 @@ async fn scan(
     }
 
     scan.merge(&mut cache.merge_search).await?;
-    albums::regroup(&sources.changes, scan.library.clone()).await?;
+    sources.regrouper.after_scan(scan.library.clone()).await?;
     let layout = scan.take_layout();
     scan.publish(began.elapsed());
     Ok(layout)
@@ -183,6 +182,8 @@ impl<'a> Scan<'a> {
         let changes = &sources.changes;
         sources.drop_unconfigured().await?;
         let library = changes.current().await?.library().clone();
+        sources.regrouper.resume().await?;
+
         let notifications = folder.notifications.clone();
         let unindexed = folder.state.borrow().unindexed.clone();
         let is_patient = {

@@ -11,13 +11,8 @@ use jam_proto::wire::log::v1::{Credit, ItemDetails, RegroupedItem};
 use super::rewrite;
 use crate::library::details::credits::{own_key, plain_name, spellings};
 
-/// The entries to rewrite so that the artists of the songs that changed since `earlier` have one key each.
-pub(super) fn merged(library: &Library, earlier: &Library) -> Vec<RegroupedItem> {
-    let changed = library
-        .changed_since(earlier)
-        .filter_map(|(old, new)| new.filter(|new| old.is_none_or(|old| !old.has_details_of(new))));
-    let names: BTreeSet<String> =
-        changed.flat_map(|item| credits(item.details())).map(|it| it.name).collect();
+/// The entries to rewrite so that the artists of these names have one key each.
+pub(super) fn merged(library: &Library, names: &BTreeSet<String>) -> Vec<RegroupedItem> {
     let heirs: BTreeMap<u64, u64> = names.iter().flat_map(|name| heirs(library, name)).collect();
     let items = heirs.keys().flat_map(|key| library.items_in(artist(*key)));
     let items: BTreeMap<_, _> = items.map(|item| (item.id, item)).collect();
@@ -34,14 +29,20 @@ pub(super) fn merged(library: &Library, earlier: &Library) -> Vec<RegroupedItem>
 
 /// The key of each later spelling of a name, with that of the oldest. MusicBrainz ids keep namesakes apart.
 fn heirs(library: &Library, name: &str) -> Vec<(u64, u64)> {
+    let group_of = |spelling: String| library.resolve(artist(own_key(&spelling)));
+    let mut groups: BTreeSet<Group> = spellings(name).into_iter().map(group_of).collect();
+    groups.retain(|group| library.items_in(*group).next().is_some());
+    if groups.len() < 2 {
+        return Vec::new();
+    }
+
     let plain = plain_name(name);
-    let first_use = |spelling: String| {
-        let group = library.resolve(artist(own_key(&spelling)));
+    let first_use = |group: Group| {
         let item = library.items_in(group).next()?;
         let credit = credits(item.details()).find(|it| it.key == group.key)?;
         (plain_name(&credit.name) == plain).then_some(((item.id, credit.key), credit.mbid))
     };
-    let mut found: BTreeMap<_, _> = spellings(name).into_iter().filter_map(first_use).collect();
+    let mut found: BTreeMap<_, _> = groups.into_iter().filter_map(first_use).collect();
     let Some(((_, heir), mbid)) = found.pop_first() else { return Vec::new() };
     found.retain(|_, own| own.is_empty() || mbid.is_empty() || own.eq_ignore_ascii_case(&mbid));
     found.into_keys().map(|(_, key)| (key, heir)).collect()

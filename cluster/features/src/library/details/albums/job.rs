@@ -6,12 +6,12 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::level::FeatureLevel;
-use jam_proto::library::{Item, Library};
+use jam_proto::library::Item;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Grouping, ItemDetails};
 use jam_songs::blobs::Blobs;
 
-use super::{books, commit, for_log, regroup, rewrite};
+use super::{Regrouper, books, commit, for_log, rewrite};
 use crate::library::changes::Changes;
 use crate::library::details;
 
@@ -24,41 +24,54 @@ const ITEMS_PER_STEP: usize = 1000;
 pub struct RegroupAlbums {
     changes: Changes,
     blobs: Arc<Blobs>,
-    /// What has been regrouped.
-    done: Library,
+    regrouper: Arc<Regrouper>,
+    /// Of the library, when the job last caught up.
+    done_revision: u64,
     /// At the last round.
     revision: u64,
     rounds_waited: u32,
 }
 
 impl RegroupAlbums {
-    pub fn new(changes: Changes, blobs: Arc<Blobs>) -> Self {
-        Self { changes, blobs, done: Library::default(), revision: 0, rounds_waited: 0 }
+    pub fn new(regrouper: Arc<Regrouper>, blobs: Arc<Blobs>) -> Self {
+        let changes = regrouper.changes.clone();
+        Self { changes, blobs, regrouper, done_revision: 0, revision: 0, rounds_waited: 0 }
     }
 
-    async fn catch_up(&self, state: &Shard) -> Result<(), ApiError> {
-        let (library, done) = (state.library().clone(), self.done.clone());
-        let find = move || -> (Vec<Arc<Item>>, Vec<Arc<Item>>) {
-            let changed = library.changed_since(&done).filter_map(|(_, new)| new);
-            changed
-                .filter(|item| is_old(item))
-                .cloned()
-                .partition(|it| books::is_own(&it.details()))
+    async fn catch_up(&self) -> Result<(), ApiError> {
+        let mut progress = self.regrouper.lock().await?;
+        let mut survey = self.regrouper.survey(progress.done.clone()).await?;
+        if !survey.old_entries.is_empty() {
+            let is_first = progress.done.revision() == 0;
+            self.upgrade_all(survey.old_entries.clone(), is_first).await?;
+
+            let upgraded = self.regrouper.survey(progress.done.clone()).await?;
+            survey.respelled = upgraded.respelled;
+            survey.wrong_titles = upgraded.wrong_titles;
+        }
+        self.regrouper.finish(&mut progress, survey).await
+    }
+
+    /// Books are repaired only if `items` are all the old entries that the library has.
+    async fn upgrade_all(&self, items: Vec<Arc<Item>>, are_all: bool) -> Result<(), ApiError> {
+        let state = self.changes.group.read(Shard::clone);
+        let split = move || -> (Vec<Arc<Item>>, Vec<Arc<Item>>) {
+            items.into_iter().partition(|item| books::is_own(&item.details()))
         };
-        let (books, songs) = self.changes.compute(find).await?;
+        let (books, songs) = self.changes.compute(split).await?;
         for step in songs.chunks(ITEMS_PER_STEP) {
-            self.upgrade(state, step).await?;
+            self.upgrade(&state, step).await?;
         }
-        if self.done.revision() == 0 {
-            let mut files = Vec::new();
-            for item in books {
-                let tags = self.read_upload(state, &item).await?;
-                files.push((item, tags.unwrap_or_default()));
-            }
-            commit(&self.changes, self.changes.compute(move || books::repair(&files)).await?)
-                .await?;
+        if !are_all {
+            return Ok(());
         }
-        regroup(&self.changes, self.done.clone()).await
+
+        let mut files = Vec::new();
+        for item in books {
+            let tags = self.read_upload(&state, &item).await?;
+            files.push((item, tags.unwrap_or_default()));
+        }
+        commit(&self.changes, self.changes.compute(move || books::repair(&files)).await?).await
     }
 
     async fn upgrade(&self, state: &Shard, items: &[Arc<Item>]) -> Result<(), ApiError> {
@@ -101,15 +114,6 @@ impl RegroupAlbums {
     }
 }
 
-/// Episodes of podcasts, and uploads that were never shared, are not grouped.
-fn is_old(item: &Item) -> bool {
-    let details = item.details();
-    let is_episode = details.spoken.as_ref().is_some_and(|it| it.key != 0 && !it.book);
-    details.grouping.is_none()
-        && !is_episode
-        && (!item.is_hidden || details.album_key != 0 || !details.artists.is_empty())
-}
-
 impl Job for RegroupAlbums {
     const NEEDS: Needs = Needs::LeaseAndClock;
 
@@ -118,9 +122,9 @@ impl Job for RegroupAlbums {
     }
 
     async fn run(&mut self, leader: &Leader) {
-        let state = leader.group.read(Shard::clone);
-        let revision = state.library().revision();
-        if state.level() < FeatureLevel::HOUSEHOLD || revision == self.done.revision() {
+        let revision = leader.group.read(|state| state.library().revision());
+        let level = leader.group.read(Shard::level);
+        if level < FeatureLevel::HOUSEHOLD || revision == self.done_revision {
             return;
         }
         let is_busy = std::mem::replace(&mut self.revision, revision) != revision;
@@ -128,8 +132,11 @@ impl Job for RegroupAlbums {
             self.rounds_waited += 1;
             return;
         }
-        match self.catch_up(&state).await {
-            Ok(()) => (self.done, self.rounds_waited) = (state.library().clone(), 0),
+        match self.catch_up().await {
+            Ok(()) => {
+                self.done_revision = revision;
+                self.rounds_waited = 0;
+            }
             Err(error) => tracing::debug!(%error, "could not regroup albums"),
         }
     }

@@ -37,10 +37,6 @@ pub(super) struct Song<'a> {
     kbps: u32,
 }
 
-pub(super) fn is_present(item: &Item) -> bool {
-    !item.is_missing && !item.is_hidden
-}
-
 /// The same for all spellings of an artist's name, on which the rips of one album often disagree.
 pub(super) fn artist_key(artist: &Credit) -> u64 {
     hash(&[plain_name(&artist.name).as_bytes()])
@@ -56,8 +52,8 @@ fn is_shortened(short: &str, long: &str) -> bool {
 }
 
 impl<'a> Song<'a> {
-    pub fn new(state: &Shard, item: &'a Item) -> Option<Self> {
-        let mut tags = Box::new(item.details());
+    pub fn new(state: &Shard, item: &'a Item, details: ItemDetails) -> Option<Self> {
+        let mut tags = Box::new(details);
         let implied_artists = take_implied(&mut tags);
         let bytes = match &tags.file {
             // The size of an image says nothing about one of its tracks.
@@ -71,7 +67,7 @@ impl<'a> Song<'a> {
             item,
             own,
             disc: own.disc,
-            is_present: is_present(item),
+            is_present: !item.is_missing && !item.is_hidden,
             kbps,
             tags,
             implied_artists,

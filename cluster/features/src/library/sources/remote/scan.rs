@@ -18,7 +18,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{entry, playlists};
 use crate::library::changes::Changes;
-use crate::library::details::albums;
+use crate::library::details::albums::{self, Regrouper};
 use crate::library::sources::batch::Batch;
 use crate::library::sources::folder::{Folder, Unindexed};
 use crate::library::sources::identity;
@@ -30,7 +30,12 @@ const RETRY_MIN: Duration = Duration::from_secs(2);
 const RETRY_MAX: Duration = Duration::from_secs(900);
 
 /// Scans whenever that is requested while this node reads the source.
-pub(super) async fn run(changes: &Changes, folder: &Folder, server: &Client) {
+pub(super) async fn run(
+    changes: &Changes,
+    regrouper: &Regrouper,
+    folder: &Folder,
+    server: &Client,
+) {
     let mut retry = RETRY_MIN;
     loop {
         folder.until(|state| state.active.is_some() && state.answered < state.requested).await;
@@ -42,7 +47,7 @@ pub(super) async fn run(changes: &Changes, folder: &Folder, server: &Client) {
         let scanned = tokio::select! {
             biased;
             () = folder.until(|state| state.active != active) => continue,
-            scanned = scan(changes, folder, server, source) => scanned,
+            scanned = scan(changes, regrouper, folder, server, source) => scanned,
         };
         let has_failed = scanned.is_err();
         let problem = scanned.unwrap_or_else(|error| {
@@ -64,11 +69,13 @@ pub(super) async fn run(changes: &Changes, folder: &Folder, server: &Client) {
 /// Returns a problem that another scan would not fix, or an empty text.
 async fn scan(
     changes: &Changes,
+    regrouper: &Regrouper,
     folder: &Folder,
     server: &Client,
     source: SourceId,
 ) -> Result<String, ApiError> {
     let library = changes.current().await?.library().clone();
+    regrouper.resume().await?;
     let mut batch = Batch::new(changes, source, library.source(source).map_or(0, |it| it.batches));
     let (limit, earlier) = (folder.settings.items_max, library.clone());
     let mut diff = changes.compute(move || Diff::new(&library, source, limit)).await?;
@@ -92,7 +99,7 @@ async fn scan(
         batch.merge(merge).await?;
     }
     batch.commit().await?;
-    albums::regroup(changes, earlier).await?;
+    regrouper.after_scan(earlier).await?;
     let problem = playlists::mirror(changes, server, source).await?;
     tracing::info!(
         source = folder.settings.name,
