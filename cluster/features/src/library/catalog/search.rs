@@ -1,6 +1,8 @@
 //! The search index of a node, which follows the library change by change.
 
 mod preferences;
+#[cfg(test)]
+mod tests;
 mod texts;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -23,6 +25,8 @@ use crate::library::rows;
 
 /// Indexes of extras that are kept, so that typing does not rebuild one for each letter.
 const EXTRA_INDEXES_MAX: usize = 8;
+/// A group of so many songs is not walked again for each new one.
+const LARGE_GROUP_SONGS: usize = 50;
 /// A song goes before the single or the album that is named after it.
 const ALBUM_BIAS: u8 = 30;
 /// Of two equal songs, the one that can be played goes first.
@@ -81,6 +85,8 @@ pub(super) struct Searcher {
     library: Library,
     index: Index,
     classes: BTreeMap<Class, u32>,
+    /// The sources of the class of each.
+    large_groups: BTreeMap<Group, BTreeSet<Access>>,
     groups: GroupRows,
     plays: PlayCounts,
     /// By the hash of their texts. The one that was used last comes first.
@@ -89,27 +95,11 @@ pub(super) struct Searcher {
 
 impl Searcher {
     pub fn follow(&mut self, library: &Library) {
-        let earlier = std::mem::replace(&mut self.library, library.clone());
-        if earlier.revision() == library.revision() {
-            return;
-        }
-        let mut groups = BTreeSet::new();
-        for (old, new) in library.changed_since(&earlier) {
-            let listed = new.filter(|item| is_listed(item)).map(|item| (item, item.details()));
-            if changes_lists(old, new) {
-                groups.extend(old.iter().flat_map(|item| item.groups()));
-                groups.extend(listed.iter().flat_map(|(_, details)| details.groups()));
-            }
-            if let Some((item, details)) = listed {
-                self.index_song(item, &details);
-            } else if let Some(old) = old {
-                self.index.remove(Kind::Song.id(old.id.0.into()));
+        if self.library.revision() != library.revision() {
+            for group in self.index_songs(library) {
+                self.index_group(library, group);
             }
         }
-        if !groups.is_empty() {
-            self.groups = GroupRows::default();
-        }
-        groups.into_iter().for_each(|group| self.index_group(library, group));
     }
 
     /// One page of the types that the request names.
@@ -225,6 +215,35 @@ impl Searcher {
         Some(Row { close: hit.is_close(), ..row })
     }
 
+    /// Indexes the songs that have changed, and returns the groups to index again.
+    fn index_songs(&mut self, library: &Library) -> BTreeSet<Group> {
+        let earlier = std::mem::replace(&mut self.library, library.clone());
+        let mut groups = BTreeSet::new();
+        for (old, new) in library.changed_since(&earlier) {
+            let listed = new.filter(|item| is_listed(item)).map(|item| (item, item.details()));
+            if changes_lists(old, new) && (old.is_some() || listed.is_some()) {
+                self.groups = GroupRows::default();
+                groups.extend(old.iter().flat_map(|item| item.groups()));
+                if let Some((item, details)) = &listed {
+                    let is_affected = |group: &Group| old.is_some() || !self.covers(*group, item);
+                    groups.extend(details.groups().into_iter().filter(is_affected));
+                }
+            }
+
+            if let Some((item, details)) = listed {
+                self.index_song(item, &details);
+            } else if let Some(old) = old {
+                self.index.remove(Kind::Song.id(old.id.0.into()));
+            }
+        }
+        groups
+    }
+
+    /// Whether a new song leaves a group's document the same. The texts are from the oldest song.
+    fn covers(&self, group: Group, new: &Item) -> bool {
+        self.large_groups.get(&group).is_some_and(|sources| sources.contains(&access(new)))
+    }
+
     fn index_song(&mut self, item: &Item, details: &ItemDetails) {
         let class = self.class(Class {
             group: None,
@@ -238,13 +257,24 @@ impl Searcher {
     }
 
     fn index_group(&mut self, library: &Library, group: Group) {
+        self.large_groups.remove(&group);
         let id = Kind::Group(group.kind).id(group.key);
         let mut items = library.items_in(group).filter(|item| is_listed(item)).peekable();
         // After a rename, these are the items of the new group.
         let first =
             items.peek().map(|item| item.details()).filter(|it| it.groups().contains(&group));
         let Some(details) = first else { return self.index.remove(id) };
-        let sources = items.map(|item| access(item)).collect();
+
+        let mut sources = BTreeSet::new();
+        let mut songs = 0;
+        for item in items {
+            sources.insert(access(item));
+            songs += 1;
+        }
+        if songs >= LARGE_GROUP_SONGS {
+            self.large_groups.insert(group, sources.clone());
+        }
+
         let class = self.class(Class {
             group: Some(group.kind),
             sources,
