@@ -162,11 +162,12 @@ impl Lists {
         Sorter::new(table, query, Personal::new(state, person, query)).sort(visible)
     }
 
+    /// Copies the last table only if a request still reads it.
     fn updated_table(&self, library: &Library) -> Arc<Table> {
-        let last: Arc<Table> = lock(&self.last_table).clone();
-        let table = Arc::new(last.updated(library));
-        *lock(&self.last_table) = table.clone();
-        table
+        let mut last = lock(&self.last_table);
+        let table = Arc::unwrap_or_clone(std::mem::take(&mut *last));
+        *last = Arc::new(table.updated(library));
+        last.clone()
     }
 
     fn generation(&self, library: &Library) -> Arc<Generation> {

@@ -75,9 +75,9 @@ impl TextId {
 
 impl Table {
     /// The table of another version of the library. Decodes only the songs that differ.
-    pub fn updated(&self, library: &Library) -> Self {
+    pub fn updated(self, library: &Library) -> Self {
         let is_stale = self.replaced > library.item_count();
-        let table = if is_stale { Self::default() } else { self.clone() };
+        let table = if is_stale { Self::default() } else { self };
         let mut writer = Writer { table, names: VecDeque::new(), groups: Vec::new().into() };
         writer.text("");
         writer.table.various_artists = writer.name(VARIOUS_ARTISTS, "");
