@@ -32,7 +32,7 @@ pub(super) fn list(view: &View) -> Answer {
     let mut lists = view.state.playlists_listed_for(&view.user);
     lists.sort_by_cached_key(|list| fold(&list.name));
     let mut all = rooms::list(view);
-    all.extend(lists.into_iter().map(|list| describe(view, &view.filled(list))));
+    all.extend(lists.into_iter().map(|list| describe(view, &view.listed_playlist(list))));
     Ok(Element::new().list("playlist", all).named("playlists"))
 }
 

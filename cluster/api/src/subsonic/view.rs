@@ -148,6 +148,11 @@ impl View {
         self.smart.filled(&self.state, &self.viewer, list)
     }
 
+    /// As [`Self::filled`], for a list of playlists. It may miss the latest plays.
+    pub fn listed_playlist(&self, list: &Arc<Playlist>) -> Arc<Playlist> {
+        self.smart.listed(&self.state, &self.viewer, list)
+    }
+
     pub fn item_of(&self, track: TrackId) -> Option<&Arc<Item>> {
         self.state.library().items_of(track).find(|item| self.state.may_use(&self.viewer, item))
     }

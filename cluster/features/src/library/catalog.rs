@@ -93,6 +93,23 @@ impl CatalogService {
         .await
     }
 
+    /// Counts the songs of smart playlists. That may take long, so it holds up no other search.
+    async fn complete_playlists(
+        &self,
+        viewer: Viewer,
+        mut found: Listing,
+    ) -> Result<Listing, ApiError> {
+        if found.rows.iter().all(|row| row.r#type != "playlist") {
+            return Ok(found);
+        }
+        let smart = self.smart.clone();
+        self.with_lists(move |_, state| {
+            found.rows.iter_mut().for_each(|row| smart.complete(state, &viewer, row));
+            found
+        })
+        .await
+    }
+
     /// Works off the threads that serve clients. The work holds its permit, since it goes on when the caller hangs up.
     async fn with_lists<T: Send + 'static>(
         &self,
@@ -136,17 +153,16 @@ impl Catalog for CatalogService {
         }
         let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
         let now = Instant::now();
-        let smart = self.smart.clone();
-        let listing = self.with(&self.searcher, move |searcher, state| {
+        let searching_viewer = viewer.clone();
+        let search = self.with(&self.searcher, move |searcher, state| {
+            let viewer = &searching_viewer;
             let room = RoomCode::parse(&request.room).ok();
-            let extras = extras::extras(state, &viewer, room.as_ref(), &request);
-            let asker = Asker { state, viewer: &viewer, name: &request.user, now };
-            let mut found =
-                searcher.search(asker, &request, &extras, page(request.offset, request.limit));
-            found.rows.iter_mut().for_each(|row| smart.complete(state, &viewer, row));
-            found
+            let extras = extras::extras(state, viewer, room.as_ref(), &request);
+            let asker = Asker { state, viewer, name: &request.user, now };
+            searcher.search(asker, &request, &extras, page(request.offset, request.limit))
         });
-        Ok(Response::new(listing.await?))
+        let found = search.await?;
+        Ok(Response::new(self.complete_playlists(viewer, found).await?))
     }
 
     async fn list(&self, request: Request<ListRequest>) -> Result<Response<Listing>, Status> {

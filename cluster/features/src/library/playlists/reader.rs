@@ -105,8 +105,9 @@ impl Reader {
         }
         lists.sort_by_cached_key(|list| (names::fold(&list.name), list.created_unix, list.id));
         let page = lists.iter().skip(asked.offset as usize).take(page_size(asked.limit));
+        let listed = page.map(|list| self.smart.listed(&self.state, &self.viewer, list));
         Ok(wire::PlaylistListing {
-            playlists: page.map(|list| self.describe(list)).collect(),
+            playlists: listed.map(|list| self.describe_filled(&list)).collect(),
             total: lists.len() as u32,
         })
     }

@@ -43,6 +43,10 @@ impl Moment {
     pub fn frozen(at_unix: i64) -> Self {
         Self { plays_before_unix: at_unix, ..Self::current(at_unix) }
     }
+
+    pub fn is_frozen(self) -> bool {
+        self.plays_before_unix != i64::MAX
+    }
 }
 
 /// What a list has before it is filtered.

@@ -4,22 +4,24 @@
 //! from them. No other song moves up, so they learn nothing about a song that the owner's list does not have.
 
 mod criteria;
+mod results;
 mod selector;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::author::Author;
-use jam_proto::library::{Member, PlaylistId, Scope, Selection, Viewer};
+use jam_proto::library::{Member, Selection, Viewer};
 use jam_proto::playlists::Playlist;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::{Row, SmartRules};
 use jam_world::World;
 
 use self::criteria::Criteria;
+pub(super) use self::results::Results;
+use self::results::{Evaluated, Inputs, Key, Listening};
 use self::selector::Selector;
 use super::personal::{Personal, plays_of};
 use super::query::{Contents, DAY_SECS, Moment};
@@ -28,9 +30,8 @@ use super::{Generation, Lists, lock};
 use crate::library::details::hash;
 use crate::library::rows;
 
-/// Of all results together. Each takes about 50 bytes.
-const CACHED_SONGS_MAX: usize = 1_000_000;
-const CACHED_RESULTS_MAX: usize = 4_096;
+/// A playlist that is only listed is evaluated for new plays and tempos at most this often.
+const LISTING_LAG_SECS: i64 = 600;
 const ALL_SONGS: Contents =
     Contents { kind: None, within: Selection::Library, is_main: None, is_ordered: false };
 
@@ -52,9 +53,16 @@ impl SmartLists {
         self.lists.evaluate(state, viewer, list, Moment::current(self.world.clock.unix_secs()))
     }
 
-    /// As [`rows::playlist`], also for a smart playlist.
+    /// As [`Self::filled`], for a playlist whose songs are only counted. It may miss the latest
+    /// plays.
+    pub fn listed(&self, state: &Shard, viewer: &Viewer, list: &Arc<Playlist>) -> Arc<Playlist> {
+        let now_unix = self.world.clock.unix_secs();
+        self.lists.find_or_evaluate(state, viewer, list, Moment::current(now_unix), Some(now_unix))
+    }
+
+    /// As [`rows::playlist`], also for a smart playlist, which is [`Self::listed`].
     pub fn row(&self, state: &Shard, viewer: &Viewer, list: &Arc<Playlist>) -> Row {
-        rows::playlist(state, viewer, &self.filled(state, viewer, list))
+        rows::playlist(state, viewer, &self.listed(state, viewer, list))
     }
 
     /// Gives the row of a smart playlist its number of songs, its length and its cover.
@@ -98,27 +106,6 @@ pub(super) fn selected<'a>(
     state.playlist_seen_by(viewer, id).filter(|list| list.rules.is_some())
 }
 
-/// The evaluated playlists of one generation of the library.
-#[derive(Default)]
-pub(super) struct Results {
-    by_key: BTreeMap<Key, (Inputs, Arc<Playlist>)>,
-    songs: usize,
-}
-
-/// A playlist, what its reader sees, and when.
-type Key = (PlaylistId, Scope, Moment);
-
-/// All else that the songs of a playlist depend on.
-#[derive(PartialEq)]
-struct Inputs {
-    revision: u64,
-    owner_scope: Scope,
-    /// The revision of the owner's likes and ratings, and a checksum of their plays. `None` unless the rules use those.
-    personal: Option<(u64, u64)>,
-    /// How many songs have been analyzed. `None` unless the rules use the tempo.
-    analyzed: Option<usize>,
-}
-
 impl Lists {
     /// As [`SmartLists::filled`], at a given moment.
     pub(super) fn evaluate(
@@ -128,26 +115,73 @@ impl Lists {
         list: &Arc<Playlist>,
         moment: Moment,
     ) -> Arc<Playlist> {
+        self.find_or_evaluate(state, viewer, list, moment, None)
+    }
+
+    /// `listed_unix` is the time of a listing. Without one, the result is exact.
+    fn find_or_evaluate(
+        &self,
+        state: &Shard,
+        viewer: &Viewer,
+        list: &Arc<Playlist>,
+        moment: Moment,
+        listed_unix: Option<i64>,
+    ) -> Arc<Playlist> {
         // A node stores only rules that it can parse, and new kinds of rules wait for a feature level.
         let Some(criteria) = list.rules.as_deref().and_then(|it| Criteria::parse(it).ok()) else {
             return list.clone();
         };
-        let owner = Author::new(list.owner.id(), state.name_of(&list.owner));
-        let owner_viewer = state.viewer(owner.id(), false, None);
+        let generation = self.generation(state.library());
+        let key = Key { playlist: list.id, reader_scope: viewer.scope().clone(), moment };
+        let owner = owner_of(state, list);
+        let revision_for_owner = || state.playlists().revision_for(&list.owner);
         let inputs = Inputs {
             revision: list.revision,
-            owner_scope: owner_viewer.scope().clone(),
-            personal: criteria.is_personal().then(|| {
-                (state.playlists().revision_for(&list.owner), plays_checksum(state, &owner, moment))
-            }),
+            owner_scope: state.viewer(owner.id(), false, None).scope().clone(),
+            personal_revision: criteria.is_personal().then(revision_for_owner),
+        };
+
+        let known = lock(&generation.smart).find(&key, &inputs);
+        let checked_unix = known.as_ref().and_then(|known| known.checked_unix);
+        let lag_secs = listed_unix.zip(checked_unix).map(|(now, checked)| now - checked);
+        if let Some(known) = &known
+            && lag_secs.is_some_and(|secs| (0..LISTING_LAG_SECS).contains(&secs))
+        {
+            return known.list.clone();
+        }
+
+        let checksum = || {
+            let compute = || plays_checksum(state, &owner, moment);
+            let mut results = lock(&generation.smart);
+            results.plays_checksum(state.plays(), &owner, moment.plays_before_unix, compute)
+        };
+        let listening = Listening {
+            plays_checksum: criteria.uses_plays().then(checksum),
             analyzed: criteria.uses_tempo().then(|| state.library().radio().analyzed_count()),
         };
-        let generation = self.generation(state.library());
-        let key = (list.id, viewer.scope().clone(), moment);
-        let known = lock(&generation.smart).find(&key, &inputs);
-        if let Some(known) = known {
-            return known;
-        }
+        let filled = match known {
+            Some(known) if known.listening == listening => known.list,
+            _ => Arc::new(self.select(&generation, state, viewer, list, &criteria, moment)),
+        };
+
+        let checked_unix = listed_unix.or(checked_unix);
+        let result = Evaluated { list: filled.clone(), inputs, listening, checked_unix };
+        lock(&generation.smart).put(key, result);
+        filled
+    }
+
+    /// Applies the rules to every song.
+    fn select(
+        &self,
+        generation: &Generation,
+        state: &Shard,
+        viewer: &Viewer,
+        list: &Playlist,
+        criteria: &Criteria,
+        moment: Moment,
+    ) -> Playlist {
+        let owner = owner_of(state, list);
+        let owner_viewer = state.viewer(owner.id(), false, None);
         let library = state.library();
         let selector = Selector {
             library,
@@ -159,32 +193,17 @@ impl Lists {
             seed: hash(&[&list.id.0.to_le_bytes(), &moment.day.to_le_bytes()]),
         };
         let mut songs =
-            selector.select(&criteria, &all_songs(&generation, state, &owner_viewer).slots);
+            selector.select(criteria, &all_songs(generation, state, &owner_viewer).slots);
         if viewer.scope() != owner_viewer.scope() {
             songs.retain(|song| library.item(song.id).is_some_and(|item| viewer.sees(item)));
         }
         let songs = songs.iter().map(|song| (library.song_key(song.id), song.id, song.length_ms));
-        let filled = Arc::new(list.with_songs(&Vec::from_iter(songs)));
-        lock(&generation.smart).put(key, inputs, filled.clone());
-        filled
+        list.with_songs(&Vec::from_iter(songs))
     }
 }
 
-impl Results {
-    fn find(&self, key: &Key, inputs: &Inputs) -> Option<Arc<Playlist>> {
-        self.by_key.get(key).filter(|(known, _)| known == inputs).map(|(_, list)| list.clone())
-    }
-
-    fn put(&mut self, key: Key, inputs: Inputs, list: Arc<Playlist>) {
-        self.songs -= self.by_key.remove(&key).map_or(0, |(_, old)| old.entries.len());
-        if self.by_key.len() == CACHED_RESULTS_MAX
-            || self.songs + list.entries.len() > CACHED_SONGS_MAX
-        {
-            *self = Self::default();
-        }
-        self.songs += list.entries.len();
-        self.by_key.insert(key, (inputs, list));
-    }
+fn owner_of(state: &Shard, list: &Playlist) -> Author {
+    Author::new(list.owner.id(), state.name_of(&list.owner))
 }
 
 /// Shared with the lists of the whole library.

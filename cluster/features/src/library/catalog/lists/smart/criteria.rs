@@ -121,6 +121,10 @@ impl Criteria {
         personal.iter().any(|field| self.fields.contains(field))
     }
 
+    pub fn uses_plays(&self) -> bool {
+        self.fields.contains(&Field::Plays) || self.fields.contains(&Field::Played)
+    }
+
     pub fn uses_tempo(&self) -> bool {
         self.fields.contains(&Field::Tempo)
     }

@@ -1,5 +1,9 @@
+use std::sync::Arc;
+
+use jam_proto::author::Author;
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::library::{PlaylistId, Selection, SourceId, Viewer};
+use jam_proto::playlists::Playlist;
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1 as log;
 use jam_proto::wire::v1::{ReportedPlay, SmartRule, SmartRules};
@@ -8,7 +12,7 @@ use log::playlist_change::Kind;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::{DAY_SECS, Lists, Moment, check_rules, selected};
+use super::{DAY_SECS, LISTING_LAG_SECS, Lists, Moment, Results, check_rules, selected};
 use crate::library::changes::operation;
 
 const LIST: PlaylistId = PlaylistId(7);
@@ -130,6 +134,14 @@ impl Stage {
     fn titles(&self) -> String {
         self.titles_for(&self.viewer(), Moment::current(NOW_UNIX))
     }
+
+    /// Each evaluation makes a new `Arc`.
+    fn read(&self, listed_unix: Option<i64>) -> Arc<Playlist> {
+        let viewer = self.viewer();
+        let stored = selected(&self.state, &viewer, Selection::Playlist(LIST)).expect("the list");
+        let moment = Moment::current(NOW_UNIX);
+        self.lists.find_or_evaluate(&self.state, &viewer, stored, moment, listed_unix)
+    }
 }
 
 fn caller(user: &str) -> log::Caller {
@@ -219,6 +231,54 @@ fn it_follows_the_library_the_owner_and_the_date() {
         "CF",
         "in a room that began it then"
     );
+}
+
+#[test]
+fn a_listing_lags_behind_plays_for_a_while_and_an_opened_playlist_never() {
+    let mut stage = Stage::new();
+    stage.save(false, rules(&["plays is 0", "liked is no"], "", 0));
+    let first = stage.read(Some(NOW_UNIX));
+    assert_eq!(first.entries.len(), 5);
+
+    stage.play(1, NOW_UNIX);
+    assert!(Arc::ptr_eq(&stage.read(Some(NOW_UNIX + LISTING_LAG_SECS - 1)), &first));
+    let later_unix = NOW_UNIX + LISTING_LAG_SECS;
+    assert_eq!(stage.read(Some(later_unix)).entries.len(), 4);
+
+    stage.play(2, NOW_UNIX);
+    assert_eq!(stage.titles(), "CDE");
+    assert_eq!(stage.read(Some(later_unix)).entries.len(), 3);
+
+    stage.like(3);
+    assert_eq!(stage.read(Some(later_unix)).entries.len(), 2);
+}
+
+#[test]
+fn a_play_leaves_a_playlist_alone_whose_rules_ignore_plays() {
+    let mut stage = Stage::new();
+    stage.save(false, rules(&["liked is no"], "-rating", 0));
+    let before = stage.read(None);
+    stage.play(1, NOW_UNIX);
+    assert!(Arc::ptr_eq(&stage.read(None), &before));
+}
+
+#[test]
+fn a_history_is_walked_once_for_each_change() {
+    let mut stage = Stage::new();
+    let mut results = Results::default();
+    let ann = Author::new(None, "ann");
+    let mut walks = 0;
+    for item in 1..=3 {
+        stage.play(item, NOW_UNIX);
+        for _ in 0..2 {
+            let walk = || {
+                walks += 1;
+                walks
+            };
+            let checksum = results.plays_checksum(stage.state.plays(), &ann, i64::MAX, walk);
+            assert_eq!(checksum, u64::from(item));
+        }
+    }
 }
 
 #[test]
