@@ -26,7 +26,8 @@ use super::{Sources, lock, stamp};
 use crate::library::details::hash;
 
 /// Sizes are rounded up to these, so that callers share thumbnails. Above them, and for 0, the picture is sent as it is.
-const SIDES: [u32; 5] = [64, 128, 256, 512, 1024];
+/// `client/web/state/covers.js` has the same list.
+const SIDES: [u32; 9] = [64, 96, 128, 192, 256, 384, 512, 768, 1024];
 const CACHE_BYTES: usize = 16 << 20;
 /// Decoding the largest picture takes 100 MB.
 const MADE_AT_ONCE: usize = 2;
