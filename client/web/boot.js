@@ -1,6 +1,27 @@
-// Runs even if a module fails to load. The plain retry link would drop an invite's secret, which a reload keeps.
+// Runs before the bundle, and even if that fails to load.
 
-document.getElementById('retry')?.addEventListener('click', (event) => {
+// The plain retry link would drop an invite's secret, which a reload keeps.
+document.addEventListener('click', (event) => {
+  if (/** @type {Element} */ (event.target).id !== 'retry') return;
   event.preventDefault();
   location.reload();
 });
+
+// Every view waits for the login, so its round trip passes while the bundle loads. main.js takes the answer.
+Object.assign(globalThis, { jamEarlyResume: resumeLogin().catch(() => null) });
+
+/** One attempt at the `resume` of net/nodes.js. Null: the app has to ask by itself, which is a harmless repeat. */
+async function resumeLogin() {
+  const TIMEOUT_MS = 4_000;
+  const salt = localStorage.getItem('jam.salt');
+  if (!salt) return null;
+
+  const { src } = /** @type {HTMLScriptElement} */ (document.currentScript);
+  const answer = await fetch(new URL('../../session', src).href, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ action: 'resume', salt }),
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  });
+  return answer.status === 200 ? answer.json() : null;
+}

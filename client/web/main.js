@@ -4,7 +4,7 @@ import { recall, recallInTab } from './kept.js';
 import { nodes } from './state/app.js';
 import { failed } from './ui/states.js';
 import { lazy } from './views/lazy.js';
-import { startRoutes } from './views/routes.js';
+import { prefetchRoute, startRoutes } from './views/routes.js';
 import { shell } from './views/shell.js';
 
 // Relative URLs would change their meaning with each navigation.
@@ -19,9 +19,16 @@ async function start() {
   startRoutes(outlet);
 }
 
-try {
-  if (recall('downloads')) await (await lazy.offline()).startWithDownloads(start);
-  else await nodes.renew().then(start);
-} catch (failure) {
-  document.getElementById('boot')?.replaceChildren(failed(failure, () => location.reload()));
+async function resumeAndStart() {
+  nodes.earlyResume = Reflect.get(globalThis, 'jamEarlyResume') ?? null;
+  if (recall('downloads')) return (await lazy.offline()).startWithDownloads(start);
+
+  const renewed = nodes.renew();
+  prefetchRoute();
+  await renewed;
+  await start();
 }
+
+resumeAndStart().catch((failure) => {
+  document.getElementById('boot')?.replaceChildren(failed(failure, () => location.reload()));
+});

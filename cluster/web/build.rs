@@ -1,19 +1,54 @@
-//! Lists the files of the web app for `src/files.rs`, which embeds them.
+//! Bundles the web app, and lists its files for `src/files.rs`, which embeds them.
 #![allow(clippy::disallowed_methods, reason = "a build script has no `World`")]
 
+#[path = "src/bundler.rs"]
+mod bundler;
+#[path = "src/script.rs"]
+mod script;
+
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt::Write;
 use std::path::PathBuf;
-use std::{env, fs};
+use std::{env, fs, io};
 
 const APP: &str = "../../client/web";
-const EXTENSIONS: [&str; 6] = [".css", ".html", ".js", ".png", ".svg", ".webmanifest"];
-/// No browser loads these.
-const TYPES_ONLY: [&str; 2] = ["api.js", "types.js"];
+/// Of the files that are served as they are.
+const ASSET_EXTENSIONS: [&str; 4] = [".css", ".png", ".svg", ".webmanifest"];
+/// These are no modules, so they stay out of the bundles.
+const CLASSIC_SCRIPTS: [&str; 2] = ["boot.js", "offline/worker.js"];
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-changed={APP}");
-    let (mut folders, mut names) = (vec![String::new()], Vec::new());
+    let mut files = BTreeMap::new();
+    let mut modules = BTreeMap::new();
+    for name in file_names()? {
+        let path = format!("{APP}/{name}");
+        if CLASSIC_SCRIPTS.contains(&name.as_str()) {
+            files.insert(name, script::without_comments(&fs::read_to_string(path)?).into_bytes());
+        } else if name.ends_with(".js") {
+            modules.insert(name, fs::read_to_string(path)?);
+        } else if ASSET_EXTENSIONS.iter().any(|extension| name.ends_with(extension)) {
+            files.insert(name, fs::read(path)?);
+        }
+    }
+    let scripts = bundler::bundle(&modules)?;
+    files.extend(scripts.into_iter().map(|(name, code)| (name, code.into_bytes())));
+
+    let out = PathBuf::from(env::var("OUT_DIR")?);
+    let mut list = String::new();
+    for (name, bytes) in files {
+        let copy = name.replace('/', "+");
+        fs::write(out.join(&copy), bytes)?;
+        writeln!(list, r#"({name:?}, include_bytes!(concat!(env!("OUT_DIR"), "/{copy}"))),"#)?;
+    }
+    Ok(fs::write(out.join("web_files.rs"), format!("&[{list}]"))?)
+}
+
+/// The paths of the app's files, relative to its folder.
+fn file_names() -> io::Result<Vec<String>> {
+    let mut folders = vec![String::new()];
+    let mut names = Vec::new();
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(format!("{APP}/{folder}"))? {
             let entry = entry?;
@@ -21,46 +56,10 @@ fn main() -> Result<(), Box<dyn Error>> {
                 Some(name) if entry.file_type()?.is_dir() => {
                     folders.push(format!("{folder}{name}/"))
                 }
-                Some(name) if EXTENSIONS.iter().any(|end| name.ends_with(end)) => {
-                    names.push(format!("{folder}{name}"))
-                }
-                _ => {}
+                Some(name) => names.push(format!("{folder}{name}")),
+                None => {}
             }
         }
     }
-    names.retain(|name| !TYPES_ONLY.contains(&name.as_str()));
-    names.sort();
-    let out = PathBuf::from(env::var("OUT_DIR")?);
-    let mut list = String::new();
-    for name in names {
-        if name.ends_with(".js") {
-            let copy = name.replace('/', "+");
-            let script = fs::read_to_string(format!("{APP}/{name}"))?;
-            fs::write(out.join(&copy), without_comments(&script))?;
-            writeln!(list, r#"({name:?}, include_bytes!(concat!(env!("OUT_DIR"), "/{copy}"))),"#)?;
-            continue;
-        }
-        let path = format!(r#"concat!(env!("CARGO_MANIFEST_DIR"), "/{APP}/", {name:?})"#);
-        writeln!(list, "({name:?}, include_bytes!({path})),")?;
-    }
-    Ok(fs::write(out.join("web_files.rs"), format!("&[{list}]"))?)
-}
-
-/// Empties the lines that hold only a comment, which are a third of what a guest would load. The
-/// lines stay, so that a stack trace fits the source.
-fn without_comments(script: &str) -> String {
-    let mut code = String::new();
-    let mut is_in_block = false;
-    for line in script.lines() {
-        let text = line.trim();
-        if is_in_block || text.starts_with("/**") {
-            let rest = text.split_once("*/").map(|(_, rest)| rest);
-            is_in_block = rest.is_none();
-            code.push_str(rest.unwrap_or_default());
-        } else if !text.starts_with("//") {
-            code.push_str(line);
-        }
-        code.push('\n');
-    }
-    code
+    Ok(names)
 }

@@ -71,27 +71,11 @@ pub(super) async fn party(
     Ok(figures(&guests, &control.await?))
 }
 
-/// The style sheet, and every module that the page imports.
+/// The scripts and style sheets that the document names.
 async fn page_files(http: &mut Http) -> anyhow::Result<Vec<String>> {
-    let mut files = ["style.css", "styles/shell.css", "styles/views.css", "boot.js", "main.js"]
-        .map(|name| format!("/web/app/{name}"))
-        .to_vec();
-    let mut read = 0;
-    while let Some(file) = files.get(read).cloned() {
-        let text = String::from_utf8(http.get(&file).await?.into())?;
-        let imports =
-            text.lines().filter(|line| line.starts_with("import ") || line.starts_with("} from "));
-        for import in imports.filter_map(|line| line.split('\'').nth(1)) {
-            let folder = file.rsplitn(2 + import.matches("../").count(), '/').last();
-            let path =
-                format!("{}/{}", folder.unwrap_or_default(), import.trim_start_matches(['.', '/']));
-            if !files.contains(&path) {
-                files.push(path);
-            }
-        }
-        read += 1;
-    }
-    Ok(files)
+    let document = String::from_utf8(http.get("/").await?.into())?;
+    let files = document.split('"').filter(|text| text.ends_with(".js") || text.ends_with(".css"));
+    Ok(files.map(|path| format!("/{path}")).collect())
 }
 
 fn figures(guests: &[Seen], control: &Seen) -> Vec<Figure> {

@@ -46,11 +46,15 @@ export async function launch(name) {
   return { newPage, close: () => browser.close() };
 }
 
-/** Takes scripts and style sheets from client/web, so that an edit needs no new jamd. */
+/** Takes scripts and style sheets from client/web, without bundling them, so that an edit needs no new jamd. */
 async function serveFromTree(page) {
   const session = await page.createCDPSession();
   session.on('Fetch.requestPaused', ({ requestId, request: { url } }) => {
-    const body = readFileSync(new URL(`../../../client/web/${url.split('/web/app/')[1]}`, import.meta.url), 'base64');
+    const name = url.split(/\/web\/app\/(?:[0-9a-f]{16}\/)?/)[1];
+    const body =
+      name === 'bundles/main.js'
+        ? Buffer.from("import '../../main.js';").toString('base64')
+        : readFileSync(new URL(`../../../client/web/${name}`, import.meta.url), 'base64');
     const responseHeaders = [{ name: 'content-type', value: url.endsWith('.css') ? 'text/css' : 'text/javascript' }];
     // The page may have gone meanwhile.
     session.send('Fetch.fulfillRequest', { requestId, responseCode: 200, responseHeaders, body }).catch(() => {});

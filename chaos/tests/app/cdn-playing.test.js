@@ -112,6 +112,7 @@ test('hours later and without its first node, a page renews its token and its si
   await trio.jam('play', room);
   await until('the next song and all modules', () => got(`^200 .*${track}/original/6/.*token`) && got('/wall.js'));
   const old = relay.requests.findLast((it) => it.url.includes(track)).url.split('?')[1];
+  await tab.keepModule('state/app.js');
   await trio.nodes[0].kill();
   setHours(3);
   // nginx keeps real time, and remembers a check for a minute.

@@ -174,7 +174,7 @@ test('a module that fails to load leaves a retry that keeps the invite', async (
   const lee = await Tab.open(browser, 'phone');
   const session = await lee.page.createCDPSession();
   await session.send('Network.enable');
-  await session.send('Network.setBlockedURLs', { urls: ['*/shell.js'] });
+  await session.send('Network.setBlockedURLs', { urls: ['*/bundles/main.js'] });
   await lee.load(server.jam('invite').link);
   await lee.says('#boot', 'has not loaded');
   await session.send('Network.setBlockedURLs', { urls: [] });

@@ -318,6 +318,7 @@ step('a vote to skip can be withdrawn', async () => {
 });
 
 step('without a connection the queued entries show, and afterwards the whole order', async () => {
+  await sam.keepModule('state/visit.js');
   await server.kill();
   await sam.lacks('#queue .part');
   await begins(sam, titles((await visited(sam, 'entries')).slice(1, 6)));

@@ -43,6 +43,11 @@ export class Tab {
     await this.waitFor(`the view before ${path} to go`, () => !window.previousView?.isConnected);
   }
 
+  /** A test's own `import` of a module is a request. After this, it also works once the node is gone. */
+  async keepModule(name) {
+    await this.run(async (name) => void (await import(`/web/app/${name}`)), name);
+  }
+
   rpc(...call) {
     return this.run(async (call) => (await import('/web/app/state/app.js')).rpc(...call), call);
   }
@@ -167,6 +172,8 @@ export class Tab {
     await this.fill('#password', password);
     await this.tap('#come-in');
     await this.says('#open-account');
+    // Home shows before the page is back in its room.
+    await this.lacks('#view .loading');
   }
 
   async enter(link, name, how = '#as-remote') {

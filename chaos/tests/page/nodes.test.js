@@ -36,6 +36,20 @@ test('a token is renewed at another node, and the lost host is not asked again',
   assert.equal(nodes.token, 'token 4');
 });
 
+test('an early answer resumes the login once, and a failed one is asked for again', async () => {
+  globalThis.fetch = async () => login('asked');
+  for (const [early, expected] of [
+    [login('early').json(), 'early'],
+    [Promise.resolve(null), 'asked'],
+  ]) {
+    const nodes = Object.assign(new Nodes(), { earlyResume: early });
+    await nodes.renew();
+    assert.equal(nodes.token, expected);
+    await nodes.renew();
+    assert.equal(nodes.token, 'asked');
+  }
+});
+
 test('the cookie takes over when the credential has expired', async () => {
   const expired = () => new Response('', { status: 401, headers: { 'jam-error': 'logged_out' } });
   const nodes = await pageWith((host) => (host === 'home' ? login('second') : expired()));

@@ -87,3 +87,27 @@ test('the first phone leaves the lowest quality when the node has made a better 
   const fetched = await firstFetches(context, 1_000, 42, [[24], [24, 96]]);
   assert.deepEqual(fetched.slice(39), ['24/39', '96/2', '96/3']);
 });
+
+for (const [link, roundTripNs, expected] of [
+  ['a distant link begins with the manifest that came before the clock', 100e6, ['24/manifest.json', '24/0/h0']],
+  ['a near link still begins at the best quality', 1e6, ['24/manifest.json', '96/manifest.json', '96/0/h0']],
+]) {
+  test(link, async (context) => {
+    context.mock.method(performance, 'now', () => 0);
+    const fetched = [];
+    const get = async (path) => {
+      fetched.push(path.replace('/audio/a/', ''));
+      if (!path.endsWith('manifest.json')) return new Promise(() => {});
+      return { bytes: new TextEncoder().encode(JSON.stringify(manifest)).buffer, headers: new Headers() };
+    };
+    const songs = new Songs({ get }, () => {});
+    const song = { entry: 1, track: 'a', frames: 2 * FRAMES, sample_rate: 48_000, renditions: [24, 96] };
+    for (let turn = 0; turn < 3; turn += 1) {
+      await setImmediate();
+      songs.prepare(song);
+    }
+    songs.follow([{ from_ns: 0, position_ns: 1e9, playing: true, song }], 0, roundTripNs);
+    await setImmediate();
+    assert.deepEqual(fetched, expected);
+  });
+}

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 
+import { dialEarly } from '../../../client/web/net/early-sockets.js';
 import { Nodes } from '../../../client/web/net/nodes.js';
 import { Probes } from '../../../client/web/net/probes.js';
 import { Room } from '../../../client/web/net/room.js';
@@ -150,6 +151,66 @@ test('a WebSocket that works causes no request', async () => {
   assert.deepEqual([room.link, node.requests], ['live', 0]);
 });
 
+/** Installs a node whose WebSockets open at once, and returns them with the page's `Nodes`. */
+function openingNetwork() {
+  const sockets = [];
+  const { nodes } = network((socket) => {
+    sockets.push(socket);
+    socket.close = () => Object.assign(socket, { readyState: 3 });
+    socket.readyState = 1;
+    socket.onopen?.();
+  });
+  return { nodes, sockets };
+}
+
+test('a room takes the WebSocket that was dialled early, and an unused one is closed', async () => {
+  const { nodes, sockets } = openingNetwork();
+  dialEarly(nodes.origin);
+  await advance(1_000);
+  dialEarly(nodes.origin);
+  const room = new Room(nodes, {}, () => {});
+  await advance(9_000);
+  assert.equal(room.link, 'live');
+  assert.deepEqual(
+    sockets.map(({ path, readyState }) => `${path} ${readyState}`),
+    ['/web/room 1', '/web/time 3'],
+  );
+});
+
+test('an early WebSocket that has closed is replaced', async () => {
+  const { nodes, sockets } = openingNetwork();
+  dialEarly(nodes.origin);
+  await advance(10);
+  for (const socket of sockets) socket.onclose();
+  const room = new Room(nodes, {}, () => {});
+  await advance(10);
+  assert.deepEqual([room.link, sockets.length], ['live', 3]);
+});
+
+test('on a distant link the first probes overlap, and later ones do not', async (context) => {
+  const probes = [];
+  const { nodes } = network((socket) => {
+    const send = socket.send.bind(socket);
+    socket.send = (text) => {
+      const { type, immediate } = JSON.parse(text);
+      if (type === 'probe') probes.push(immediate);
+      setTimeout(() => send(text), 99);
+    };
+    socket.onopen();
+  });
+  const clock = new Clock(5_000);
+  const fetchEarly = context.mock.fn();
+  new Probes(nodes, {}, clock, { turn() {}, fetchEarly, report: () => ({}) }, 'phone');
+  await advance(230);
+  assert.deepEqual([fetchEarly.mock.callCount(), clock.bursts], [1, 0]);
+  await advance(50);
+  clock.steer(nowMs * 1e6, false);
+  assert.deepEqual([clock.bursts, Math.round(clock.roundTripNs / 1e6)], [1, 100]);
+
+  await advance(850);
+  assert.deepEqual(probes, [...Array(9).fill(false), ...Array(7).fill(true)]);
+});
+
 for (const [name, dial, withinMs] of [
   ['hangs', hangs, 1_100],
   ['is refused', (socket) => socket.onclose(), 100],
@@ -222,7 +283,7 @@ for (const seed of [11, 222, 3_333]) {
   test(`on a bad network, the clock stays within its bound (seed ${seed})`, async () => {
     const { nodes } = network(hangs, badNetwork(seed));
     const clock = new Clock(5_000);
-    new Probes(nodes, {}, clock, { turn() {}, report: () => ({}) }, 'phone');
+    new Probes(nodes, {}, clock, { turn() {}, fetchEarly() {}, report: () => ({}) }, 'phone');
     await advance(10_000);
     for (let second = 0; second < 90; second += 1) {
       await advance(1_000);

@@ -1,6 +1,6 @@
 // Where a proxy has mounted the app.
 
-const root = new URL('../../../', import.meta.url);
+const { protocol, pathname } = new URL(import.meta.url);
 
 /** The path before every URL of the app, without a trailing slash. Empty at the root. */
-export const BASE = root.protocol === 'file:' ? '' : root.pathname.slice(0, -1);
+export const BASE = protocol === 'file:' ? '' : pathname.slice(0, pathname.lastIndexOf('/web/app/'));

@@ -53,6 +53,8 @@ export class Nodes {
   isExpired = false;
   /** A sentence about a proxy that keeps the page from working, or empty. */
   proxyProblem = '';
+  /** The answer to a `resume` that was sent before the app loaded. It serves once. @type {Promise<Routes['/web/session']['reply'] | null> | null} */
+  earlyResume = null;
 
   /** Nodes of the same kind as the page's own come first. @param {string[]} origins @param {string[]} edges */
   learn(origins, edges = []) {
@@ -205,8 +207,10 @@ export class Nodes {
   /** The cookie is of the page's own host, so that is asked first. @param {SessionRequest} request */
   async #session(request, origin = this.#home) {
     clearTimeout(this.#timer);
+    const early = request.action === 'resume' ? this.earlyResume : null;
+    this.earlyResume = null;
     try {
-      const { login, needs_login: needsLogin, lapsed } = await this.post('/web/session', request, origin);
+      const { login, needs_login: needsLogin, lapsed } = (early && (await early)) ?? (await this.post('/web/session', request, origin));
       [this.needsLogin, this.isLapsed] = [needsLogin, !!lapsed];
       if (login && request.action !== 'renew') this.#extendedMs = Date.now();
       if (login) this.adopt(login);

@@ -1,5 +1,6 @@
 // The time socket: sends clock probes in bursts, and the player's report once a second.
 
+import { fastest, roundTrip } from '../sound/filter.js';
 import { Socket } from './socket.js';
 
 /** @import {TimeReply} from '../api.js' */
@@ -12,6 +13,10 @@ const SAVING_FROM_BURSTS = QUICK_BURSTS + 10;
 /** Then a hidden page saves its battery, and a page that polls saves requests: only one burst in so many is a whole one, and the others are a single probe. */
 const SAVING_WHOLE_EVERY = 4;
 const BURST_EVERY_MS = { quick: 100, usual: 1_000 };
+/** The sound waits for the first burst. So its probes are at most this far apart, and it takes little more than one round trip. */
+const FIRST_PROBES_MS = 10;
+/** So many of them tell the time well enough to fetch the right segment. */
+const ROUGH_PROBES = 3;
 /** Of readings that are taken to find the step of the page's clock. */
 const RESOLUTION_STEPS = 3;
 
@@ -30,7 +35,8 @@ export class Probes {
   #burst = [];
   #wanted = BURST_PROBES;
   #begun = 0;
-  #sentNs = 0;
+  /** When each probe of the burst was sent. Replies come in the same order. @type {number[]} */
+  #sentNs = [];
   #seq = 0;
   #timer = 0;
   #socket;
@@ -77,23 +83,32 @@ export class Probes {
     const isCostly = document.hidden || this.#socket.isPolling;
     const saves = isCostly && this.#clock.bursts >= SAVING_FROM_BURSTS && this.#begun % SAVING_WHOLE_EVERY > 0;
     [this.#burst, this.#wanted] = [[], saves ? 1 : BURST_PROBES];
-    this.#probe();
+    this.#sentNs = [];
+    this.#probe(false);
   }
 
-  #probe() {
+  /** @param {boolean} immediate Whether it answers the reply to the previous one, which lets the node measure the round trip. */
+  #probe(immediate) {
+    clearTimeout(this.#timer);
     /** @type {import('../wire.js').Outgoing} */
-    const probe = { type: 'probe', seq: (this.#seq += 1), immediate: this.#burst.length > 0 };
-    this.#sentNs = performance.now() * 1e6;
+    const probe = { type: 'probe', seq: (this.#seq += 1), immediate };
+    this.#sentNs.push(performance.now() * 1e6);
     this.#socket.send(probe);
+    const overlaps = this.#clock.bursts === 0 && !this.#socket.isPolling && this.#sentNs.length < this.#wanted;
+    if (overlaps) this.#timer = setTimeout(() => this.#probe(false), FIRST_PROBES_MS);
   }
 
   /** @param {TimeReply} reply @param {number} backNs */
   #take(reply, backNs) {
-    this.#burst.push({ sentNs: this.#sentNs, receivedNs: reply.received_ns, repliedNs: reply.sent_ns, backNs });
-    const tookMs = (backNs - this.#sentNs) / 1e6;
+    const sentNs = this.#sentNs[this.#burst.length];
+    this.#burst.push({ sentNs, receivedNs: reply.received_ns, repliedNs: reply.sent_ns, backNs });
+    const tookMs = (backNs - sentNs) / 1e6;
     if (this.#nodes.edges.size) this.#monitor ??= import('./edges.js').then((it) => new it.EdgeMonitor(this.#nodes)).catch(() => null);
     this.#monitor?.then((monitor) => monitor?.observe(tookMs));
-    if (this.#burst.length < this.#wanted) return this.#probe();
+    const isRoughlyKnown = this.#burst.length === ROUGH_PROBES && reply.bound_ns !== null;
+    if (isRoughlyKnown && this.#clock.bursts === 0) this.#player.fetchEarly(reply.sent_ns, roundTrip(fastest(this.#burst)));
+    if (this.#burst.length < this.#sentNs.length) return;
+    if (this.#burst.length < this.#wanted) return this.#probe(true);
     if (reply.bound_ns !== null) this.#clock.observe(this.#burst, reply.epoch, reply.bound_ns);
     this.#player.turn();
     if (!reply.is_in_outage) this.#player.playedOn = { ns: 0, sinceNs: reply.sent_ns };

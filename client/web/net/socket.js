@@ -2,12 +2,15 @@
 //
 // Each dial begins with a WebSocket. If that fails or is late, the same node is polled too, until the WebSocket answers.
 
+import { openWebSocket } from './early-sockets.js';
 import { UNANSWERED, needsToken } from './failure.js';
 import { PolledSocket } from './polling.js';
 
 /** @import {Failure} from '../api.js' */
 
 const VERSION = 1;
+/** `WebSocket.OPEN` */
+const OPEN = 1;
 /** On both sockets something comes every second. */
 const SILENCE_TIMEOUT_MS = 3_500;
 /** Each dial that fails doubles the wait, up to the second of these. */
@@ -122,9 +125,11 @@ export class Socket {
     this.#expectMore();
     if (this.#stalls >= STALLS_MAX) return this.#poll();
     try {
-      const socket = new WebSocket(this.#origin.replace(/^http/, 'ws') + this.#path);
-      socket.onopen = () => socket.send(JSON.stringify(this.#greeting()));
+      const socket = openWebSocket(this.#origin, this.#path);
       this.#listen(socket);
+      const greet = () => socket.send(JSON.stringify(this.#greeting()));
+      if (socket.readyState === OPEN) greet();
+      else socket.onopen = greet;
       this.#pollTimer = setTimeout(() => this.#poll(), this.#pollAfterMs);
     } catch {
       // The browser has no WebSockets, or forbids this one.

@@ -1,9 +1,10 @@
 // A copy of the app's own files, with which worker.js starts it while no node answers.
 
 import { BASE } from '../net/base.js';
+import { FILES_URL, INDEX_PATH } from '../net/version.js';
 
 const CACHE = `jam${BASE}`;
-const INDEX = `${BASE}/web/app/files.json`;
+const DOCUMENT_PATH = `${BASE}/downloads`;
 
 /** Whether this page can keep downloads. */
 export const isSupported = () => 'serviceWorker' in navigator && 'locks' in navigator;
@@ -12,13 +13,33 @@ export const isSupported = () => 'serviceWorker' in navigator && 'locks' in navi
 export async function saveShell() {
   await navigator.serviceWorker.register(`${BASE}/web/app/offline/worker.js`, { scope: `${BASE}/` });
   const cache = await caches.open(CACHE);
+  // The document is saved each time, because its policy names the nodes, which may have changed.
+  const [page, index] = await Promise.all([fetch(DOCUMENT_PATH), fetch(INDEX_PATH)]);
   /** @type {{version: string, names: string[]}} */
-  const { version, names } = await (await fetch(INDEX)).json();
-  const isCurrent = (await (await cache.match(INDEX, { ignoreVary: true }))?.json())?.version === version;
-  const files = isCurrent ? [] : [INDEX, ...names.map((name) => `${BASE}/web/app/${name}`)];
-  // The document's policy names the nodes, which may have changed.
-  await cache.addAll([`${BASE}/downloads`, ...files]);
+  const { version, names } = await index.clone().json();
+  const isSameVersion = (await page.clone().text()).includes(`web/app/${version}/`);
+  if (!isSameVersion) throw new Error('the server is being upgraded; try again');
+
+  const paths = names.map((name) => `${BASE}/web/app/${name}`);
+  const saved = await (await cache.match(INDEX_PATH, { ignoreVary: true }))?.json();
+  if (saved?.version !== version) await cache.addAll(paths);
+  await cache.put(DOCUMENT_PATH, page);
+  await cache.put(INDEX_PATH, index);
+
+  await removeOthers(cache, [DOCUMENT_PATH, INDEX_PATH, ...paths]);
   await navigator.serviceWorker.ready;
+}
+
+/**
+ * This page's own files stay too, since it may be older than the node.
+ * @param {Cache} cache
+ * @param {string[]} paths
+ */
+async function removeOthers(cache, paths) {
+  for (const { url } of await cache.keys()) {
+    const isNeeded = paths.includes(new URL(url).pathname) || url.startsWith(FILES_URL);
+    if (!isNeeded) await cache.delete(url, { ignoreVary: true });
+  }
 }
 
 export async function removeShell() {

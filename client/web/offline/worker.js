@@ -1,10 +1,12 @@
-// The service worker. It answers from the copy that shell-copy.js keeps, and only when the node does not.
+// The service worker. It answers from the copy that shell-copy.js keeps, when the node does not.
 
 /** @typedef {Event & {request: Request, clientId: string, resultingClientId: string, respondWith: (answer: Promise<Response>) => void}} FetchEvent */
 
 const ROOT = new URL('../../../', location.href).href;
 const DOWNLOADS = `${ROOT}downloads`;
 const START_TIMEOUT_MS = 3_000;
+/** Such a URL never changes its content, and an upgraded node no longer answers it. */
+const VERSIONED = /\/web\/app\/[0-9a-f]{16}\//;
 /** Pages that started from the copy. They take all files from it, so that versions do not mix. */
 const copied = new Set();
 
@@ -37,7 +39,8 @@ async function navigate({ request, resultingClientId }) {
 
 /** @param {FetchEvent} event */
 async function loadFile({ request, clientId }) {
-  const answer = copied.has(clientId) ? null : await fromNode(fetch(request));
+  const prefersCopy = copied.has(clientId) || VERSIONED.test(request.url);
+  const answer = prefersCopy ? null : await fromNode(fetch(request));
   return answer ?? (await saved(request.url)) ?? fetch(request);
 }
 

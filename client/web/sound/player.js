@@ -32,6 +32,8 @@ const SLEEP_MS = 1_000;
 const BLOCKED_MS = 1_000;
 /** What a suspended output is given to start again. Not measured on a phone. */
 const RESUME_NS = 200e6;
+/** With so much of the song here, other downloads may share the link. */
+const SAFE_BUFFER_NS = 15e9;
 /** The feature level that this player knows. Those below 17 are told to upgrade for live sound. */
 const LEVEL = 17;
 
@@ -113,6 +115,12 @@ export class Player {
     return this.#sound?.output.isSuspended ?? false;
   }
 
+  /** Whether other downloads could delay or interrupt the sound. */
+  get needsLink() {
+    const nowNs = this.nowNs();
+    return this.state === 'joining' || (this.#songs.isFetching && nowNs !== null && this.#heldNs(nowNs) < SAFE_BUFFER_NS);
+  }
+
   /** Starts again what `release` or an interruption has stopped. */
   wake() {
     if (!this.#sound) return;
@@ -145,6 +153,11 @@ export class Player {
     this.#stampNs = this.state === 'joining' ? null : stampNs;
     this.#plannedMs = -Infinity;
     this.turn();
+  }
+
+  /** Starts to fetch the song before the clock is good enough to play it. @param {number} roughNowNs @param {number} roundTripNs */
+  fetchEarly(roughNowNs, roundTripNs) {
+    if (this.#sound) this.#songs.follow(this.#songSpans, roughNowNs, roundTripNs);
   }
 
   /** The title of the live sound that plays here. Undefined if none does. */
@@ -289,8 +302,10 @@ export class Player {
     const { output, scheduler } = this.#sound;
     if (nowNs !== null && performance.now() - this.#plannedMs >= PLAN_MS) {
       this.#plannedMs = performance.now();
-      this.#songs.follow(this.#songSpans, nowNs);
+      this.#songs.follow(this.#songSpans, nowNs, this.#clock.roundTripNs);
     }
+    const first = nowNs === null && this.#songSpans.find((span) => span.song)?.song;
+    if (first) this.#songs.prepare(first);
     if (output.isSuspended) {
       scheduler.silence();
       this.#setState(this.#spans.some((span) => span.song) ? 'paused' : 'ended', nowNs);

@@ -21,8 +21,10 @@ const RETRY_MS = { least: 50, lost: 250, refused: 2_000 };
 const OUTAGE_SHARE = 0.25;
 /** A smaller answer measures the round trip, and not the line. */
 const MEASURED_BYTES_MIN = 14_000;
-/** A manifest that takes longer is the first sign of a slow link. */
+/** A manifest that takes longer, or would without compression, is the first sign of a slow link. */
 const SLOW_MANIFEST_MS = 80;
+/** What a link counts as until it is measured, if a round trip alone takes that long. */
+const DISTANT_KBPS = 150;
 /** What stays of the standby rendition when a better one can be fetched in its place. */
 const STANDBY_NS = 10e9;
 /** From a silence until so much is buffered, the link counts as so much slower. A segment then takes about a second. */
@@ -71,8 +73,19 @@ export class Songs {
     });
   }
 
+  get isFetching() {
+    return this.#fetching.size > 0;
+  }
+
+  /** While the clock is not known, fetches the manifest that a slow link will begin with. @param {Song} song */
+  prepare(song) {
+    if (this.#decodesOpus === null || this.#renditions.has(song.track)) return;
+    this.#fetchAt(song, 0, choose(song, this.#decodesOpus, 0));
+  }
+
   /** Fetches what these spans need, and drops the rest. @param {Span[]} spans @param {number} nowNs */
-  follow(spans, nowNs) {
+  follow(spans, nowNs, roundTripNs = 0) {
+    if (this.#lineKbps === Infinity && roundTripNs > SLOW_MANIFEST_MS * 1e6) this.#lineKbps = DISTANT_KBPS;
     this.#wants = wants(spans, nowNs, (song) => this.#choose(song), this.#lineKbps);
     const wantsOf = (/** @type {string} */ track) => this.#wants.filter((want) => want.song.track === track);
     const all = [...this.#renditions];
@@ -147,8 +160,7 @@ export class Songs {
   }
 
   /** @param {Song} song @param {number} ns */
-  #fetchAt(song, ns) {
-    const { quality, isPcm } = this.#choose(song);
+  #fetchAt(song, ns, { quality, isPcm } = this.#choose(song)) {
     const path = `/audio/${song.track}/${quality}`;
     const all = this.#renditions.get(song.track) ?? [];
     this.#renditions.set(song.track, all);
@@ -161,8 +173,9 @@ export class Songs {
         all.push(new Rendition(path, manifest, isPcm, (succeeds) => (succeeds ? this.#wake() : this.#giveUpOpus())));
         all[all.length - 1].headers = headers;
         if (!isPcm && song.renditions.length === 1) this.#standby.add(all[all.length - 1]);
-        const isSlow = this.#isCatchingUp && performance.now() - beganMs > SLOW_MANIFEST_MS;
-        if (isSlow && this.#lineKbps === Infinity) this.#lineKbps = kbpsOf(bytes);
+        const sentShare = Number(headers.get('content-length')) / bytes.byteLength || 1;
+        const isSlow = this.#isCatchingUp && performance.now() - beganMs > SLOW_MANIFEST_MS * sentShare;
+        if (isSlow && this.#lineKbps === Infinity) this.#lineKbps = kbpsOf(bytes) * sentShare;
       });
     }
     const index = rendition.firstMissing(ns);

@@ -35,3 +35,6 @@ export async function add(row, placement = {}, say) {
   if (placement.when === 'now' || placement.when === 'list' || !visit.current) sound.listenIfAlone();
   await attempt(async () => (await import('./queueing.js')).submit(row, placement, say));
 }
+
+export const shuffleLibrary = () =>
+  add({ type: 'library', id: 'library', title: 'the library' }, { when: whenListsPlay(), shuffle: true });

@@ -4,6 +4,8 @@ import { events, hooks, isGuest, nodes, player } from './app.js';
 import { resolve } from './catalog.js';
 import { visit } from './visit.js';
 
+/** The sizes of a node's thumbnails, from cluster/features/src/library/sources/covers.rs. */
+const SIDES = [64, 96, 128, 192, 256, 384, 512, 768, 1024];
 const PARALLEL = 2;
 const CACHED_MAX = 600;
 const TIMEOUT_MS = 15_000;
@@ -18,21 +20,26 @@ const loading = new Set();
 /** @param {string | undefined} cover @param {number} size */
 const keyOf = (cover, size) => `${encodeURIComponent(cover ?? '')}?size=${size}`;
 
-/** @param {import('../types.js').Row} row @param {number} size */
-export const cachedCover = (row, size) => cache.get(keyOf(row.cover, size));
+/** @param {string | undefined} cover */
+const largestCachedSide = (cover) => SIDES.findLast((side) => cache.has(keyOf(cover, side))) ?? 0;
+
+/** The URL of the largest picture that is here, or an empty string. @param {import('../types.js').Row} row */
+export const cachedCover = ({ cover }) => cache.get(keyOf(cover, largestCachedSide(cover))) ?? '';
 
 /**
  * Resolves with a URL, or with an empty string.
  * @param {import('../types.js').Row} row
- * @param {number} size In pixels.
+ * @param {number} size In pixels. A larger picture is used if one is here.
  * @param {() => boolean} isWanted Rows that have scrolled away cost no request.
  * @returns {Promise<string>}
  */
 export async function coverUrl(row, size, isWanted = () => true) {
   const cover = row.cover || (await resolve(row)).cover;
   if (!cover) return '';
+  const wanted = SIDES.find((side) => side >= size) ?? Math.max(...SIDES);
+  const key = keyOf(cover, Math.max(wanted, largestCachedSide(cover)));
   return new Promise((done) => {
-    waiting.push({ key: keyOf(cover, size), isWanted, done });
+    waiting.push({ key, isWanted, done });
     advance();
   });
 }

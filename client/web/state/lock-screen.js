@@ -79,7 +79,7 @@ export function startLockScreen() {
     if (isNewSong(song?.id ?? '')) {
       cover = '';
       if (song && !live)
-        coverUrl(song, 600).then((url) => {
+        coverUrl(song, 512).then((url) => {
           if (deck().song?.id === song.id) cover = url;
           changed();
         });

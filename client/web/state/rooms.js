@@ -2,15 +2,25 @@
 
 import { recall, recallInTab } from '../kept.js';
 import { randomHex } from '../net/random.js';
-import { events, hasAccount, isGuest, nodes, rpc, userName } from './app.js';
+import { events, hasAccount, isAdmitted, isGuest, nodes, offline, rpc, userName } from './app.js';
 import { connectedRoom } from './commands.js';
 import { visit } from './visit.js';
 
 /** @returns {Promise<import('../types.js').RoomSummary[]>} */
 export const listRooms = async () => (await nodes.post('/web/rooms', {})).rooms;
 
+/** @type {Promise<void> | null} */
+let resumed = null;
+
+/** Resolves once the page is back in its room, or knows that it has none. Only the first call with a login looks. */
+export async function resume() {
+  if (offline.isOn || !isAdmitted()) return;
+  resumed ??= visit.room ? Promise.resolve() : resumeRoom();
+  await resumed;
+}
+
 /** Opens, without sound, the room that this tab was in. A new tab prefers one that another device is playing. */
-export async function resumeRoom() {
+async function resumeRoom() {
   const [inTab, last] = [recallInTab('room'), recall('room')];
   const open = (/** @type {string | null | undefined} */ code) =>
     code && !visit.room && visit.open(code, { isResumed: true });

@@ -6,7 +6,8 @@ import { icon } from './icons.js';
 
 /** @import {Row} from '../types.js' */
 
-const PIXELS = { small: 96, medium: 300, large: 600 };
+/** A denser screen would double the bytes for no visible gain. */
+const PIXEL_RATIO_MAX = 2;
 const SAMPLE_SIDE = 12;
 /** @type {Record<string, import('./dom.js').IconName>} */
 const GLYPHS = { artist: 'artist', podcasts: 'podcast', playlist: 'queue', mix: 'radio', live: 'radio' };
@@ -20,8 +21,12 @@ const observer = new IntersectionObserver((seen) => {
   }
 });
 
-/** @param {Row} row @param {keyof PIXELS} size @param {HTMLElement} [themed] Gets the cover's `--hue` and `--saturation`. */
-export function cover(row, size = 'small', themed) {
+/**
+ * The style sheet decides its size, and the picture is fetched at that size.
+ * @param {Row} row
+ * @param {HTMLElement} [themed] Gets the cover's `--hue` and `--saturation`.
+ */
+export function cover(row, themed) {
   const glyph = row.id === 'likes' ? 'heart' : (GLYPHS[row.type] ?? 'song');
   const [element, seed] = [h('span', `cover of-${row.type}`, icon(glyph)), row.album || row.title];
   tint(element, seed);
@@ -29,15 +34,17 @@ export function cover(row, size = 'small', themed) {
   // With the cover of one of their songs, they would pass for that album.
   if (row.type === 'playlist' || row.type === 'mix') return element;
   const show = (/** @type {string} */ src) => {
-    if (!src) return;
+    if (!src || element.querySelector('img')?.src === src) return;
     const image = h('img', { src, alt: '', decoding: 'async', draggable: false });
     if (themed) image.onload = () => themed.contains(element) && theme(themed, image);
     element.replaceChildren(image);
   };
-  const cached = cachedCover(row, PIXELS[size]);
-  if (cached) show(cached);
-  else if (row.cover || row.id.startsWith('track-')) {
-    loaders.set(element, () => coverUrl(row, PIXELS[size], () => element.isConnected).then(show));
+  show(cachedCover(row));
+  if (row.cover || row.id.startsWith('track-')) {
+    loaders.set(element, () => {
+      const pixels = element.offsetWidth * Math.min(devicePixelRatio, PIXEL_RATIO_MAX);
+      coverUrl(row, pixels, () => element.isConnected).then(show);
+    });
     observer.observe(element);
   }
   return element;

@@ -49,6 +49,9 @@ export function live(signal, key, build, parent = h('div', 'contents')) {
   return parent;
 }
 
+/** Whether the shell shows around the view. It does not before the first view, or around a gate. */
+export const isFramed = () => document.body.classList.contains('framed');
+
 /** @param {string} path @param {string} className @param {...(Child | Child[])} children */
 export const link = (path, className, ...children) => h('a', { href: BASE + path, className }, ...children);
 

@@ -1,6 +1,7 @@
 // The loading, empty and error states of views.
 
 import { BASE } from '../net/base.js';
+import { isOutdated } from '../net/version.js';
 import { explain } from '../texts.js';
 import { button, fill, h, link } from './dom.js';
 import { icon } from './icons.js';
@@ -16,12 +17,14 @@ export const empty = (glyph, title, about, ...actions) =>
 /** @param {unknown} failure @param {() => unknown} retry */
 export function failed(failure, retry) {
   const { code } = /** @type {{code?: string}} */ (failure);
+  if (isOutdated(failure)) {
+    const reload = button('Reload', () => location.reload(), { id: 'reload', className: 'primary' });
+    return empty('warning', 'Jam has been updated', explain(failure), reload);
+  }
   if (failure instanceof Error) console.error(failure);
-  // Browsers do not fetch a module again once it has failed.
-  const again = failure instanceof TypeError ? () => location.reload() : retry;
   const onward = ['logged_out', 'unauthenticated'].includes(code ?? '')
     ? button('Log in', () => location.assign(`${BASE}/login`), { className: 'primary' })
-    : button('Try again', again, { className: 'primary' });
+    : button('Try again', retry, { className: 'primary' });
   return empty('warning', 'This could not be loaded', explain(failure), onward, link('/', 'button', 'Home'));
 }
 

@@ -1,6 +1,6 @@
 // Style sheets that load with the modules that need them.
 
-import { BASE } from '../net/base.js';
+import { FILES_URL, loadFailure } from '../net/version.js';
 
 /** @type {Map<string, Promise<unknown>>} */
 const sheets = new Map();
@@ -14,9 +14,9 @@ export function loadStyles(name) {
       const onerror = () => {
         sheets.delete(name);
         link.remove();
-        reject(new Error('Part of the app did not load. Check your connection.'));
+        loadFailure().then(reject);
       };
-      const href = `${BASE}/web/app/styles/${name}.css`;
+      const href = `${FILES_URL}styles/${name}.css`;
       document.head.append(Object.assign(link, { rel: 'stylesheet', href, onload, onerror }));
     });
   sheets.set(name, loading);

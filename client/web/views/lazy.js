@@ -1,56 +1,82 @@
-// The modules that a guest does not need before the first sound.
-// `styled('NAME', import(…))` from ui/styles.js also loads styles/NAME.css.
+// The modules that are not in the main bundle. `styled('NAME', import(…))` from ui/styles.js also loads styles/NAME.css.
+//
+// The order matters. Shared code goes into the bundle of the first entry that imports it, so first views come first,
+// and what guests use comes before what they never load.
 
+import { hasAccount, isGuest, nodes } from '../state/app.js';
 import { styled } from '../ui/styles.js';
 
-export const lazy = {
+const forAll = {
   search: () => import('./library/search.js'),
-  queue: () => styled('lists', import('./room/queue.js')),
+  home: () => import('./library/home.js'),
+  login: () => import('./account/login.js'),
+  lockScreen: () => import('../state/lock-screen.js'),
+  shortcuts: () => import('./player/shortcuts.js'),
+  party: () => styled('party', import('./party/party.js')),
+  queueing: () => import('../state/queueing.js'),
   edits: () => import('../state/queue.js'),
+  menu: () => styled('library', import('./library/menu.js')),
+  queue: () => styled('lists', import('./room/queue.js')),
+  extras: () => styled('player', import('./player/extras.js')),
   lists: () => styled('library', import('./library/lists.js')),
+  invite: () => import('./room/invite.js'),
   people: () => import('./room/people.js'),
   devices: () => styled('player', import('./player/devices.js')),
-  menu: () => styled('library', import('./library/menu.js')),
   item: () => styled('lists', styled('library', import('./library/item.js'))),
   bridge: () => styled('bridge', import('./player/bridge.js')),
-  invite: () => import('./room/invite.js'),
   uploads: () => import('./room/uploads.js'),
   settings: () => import('./room/settings.js'),
   browse: () => styled('library', import('./library/browse.js')),
-  home: () => import('./library/home.js'),
   playlist: () => styled('library', import('./library/playlist.js')),
-  login: () => import('./account/login.js'),
-  approve: () => styled('login', import('./account/approve.js')),
   waiting: () => styled('login', import('./account/waiting.js')),
   account: () => import('./account/account.js'),
-  shortcuts: () => import('./player/shortcuts.js'),
-  lockScreen: () => import('../state/lock-screen.js'),
-  extras: () => styled('player', import('./player/extras.js')),
   switcher: () => styled('player', import('./player/switcher.js')),
-  localQueue: () => import('./player/local-queue.js'),
   lyrics: () => import('./player/lyrics.js'),
   similar: () => import('./library/similar.js'),
-  mixes: () => import('./library/mixes.js'),
-  shows: () => import('./podcasts/shows.js'),
-  episode: () => import('./podcasts/episode.js'),
-  stations: () => import('./stations/stations.js'),
-  stationRows: () => import('./stations/rows.js'),
-  offline: () => import('../offline/app.js'),
-  unread: () => styled('social', import('./social/unread.js')),
-  inbox: () => styled('social', import('./social/inbox.js')),
-  friends: () => styled('social', import('./social/people.js')),
-  stats: () => import('./library/stats.js'),
-  server: () => import('./account/server.js'),
-  party: () => styled('party', import('./party/party.js')),
   recap: () => styled('party', import('./party/recap.js')),
   wishes: () => styled('party', import('./party/wishes.js')),
   schedule: () => styled('schedule', import('./schedule/schedule.js')),
-  // Last: tests wait for it before they stop the page's node.
+};
+
+const forAllButGuests = {
+  localQueue: () => import('./player/local-queue.js'),
+  mixes: () => import('./library/mixes.js'),
+  episode: () => import('./podcasts/episode.js'),
+  shows: () => import('./podcasts/shows.js'),
+  stationRows: () => import('./stations/rows.js'),
+  stations: () => import('./stations/stations.js'),
+  offline: () => import('../offline/app.js'),
+  stats: () => import('./library/stats.js'),
+};
+
+const forAccounts = {
+  speakers: () => import('../state/speakers.js'),
+  unread: () => styled('social', import('./social/unread.js')),
+  inbox: () => styled('social', import('./social/inbox.js')),
+  friends: () => styled('social', import('./social/people.js')),
+  approve: () => styled('login', import('./account/approve.js')),
+};
+
+const forOperators = {
+  server: () => import('./account/server.js'),
+};
+
+// Tests wait for it before they stop the page's node.
+const last = {
   wall: () => styled('party', import('./room/wall.js')),
 };
 
-/** Modules come only from the page's own node, so they are loaded while it is still up. */
-export async function loadAll() {
-  // A view that failed to load says so when it is opened.
-  for (const load of Object.values(lazy)) await load().catch(() => {});
-}
+export const lazy = { ...forAll, ...forAllButGuests, ...forAccounts, ...forOperators, ...last };
+
+/**
+ * The entries that the current person can use. Any other one still loads if its view is opened.
+ * @returns {(() => Promise<unknown>)[]}
+ */
+export const loadersForRole = () =>
+  Object.values({
+    ...forAll,
+    ...(!isGuest() && forAllButGuests),
+    ...(hasAccount() && forAccounts),
+    ...(nodes.person?.kind === 'operator' && forOperators),
+    ...last,
+  });

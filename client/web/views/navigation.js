@@ -5,7 +5,7 @@ import { events, hasAccount, isAdmitted, isGuest, nodes, offline, rpc } from '..
 import { queuePath } from '../state/deck.js';
 import { visit } from '../state/visit.js';
 import { cover } from '../ui/cover.js';
-import { fill, h, iconButton, lines, link, live } from '../ui/dom.js';
+import { fill, h, iconButton, isFramed, lines, link, live } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 import { attempt } from '../ui/overlays.js';
 import { lazy } from './lazy.js';
@@ -20,7 +20,7 @@ export function navigation() {
     { ariaLabel: 'Main' },
     link('/', 'brand desktop', h('span', 'logo', icon('jam')), 'Jam'),
     live(undefined, key, mainTabs),
-    live(undefined, () => [nodes.person?.id, offline.isOn], playlists),
+    live(undefined, () => [nodes.person?.id, offline.isOn, isFramed()], playlists),
     live(undefined, key, minorTabs, h('div', 'minor desktop')),
   );
 }
@@ -63,7 +63,8 @@ async function loadPlaylists() {
 
 function playlists() {
   if (isGuest()) return null;
-  loadPlaylists();
+  // The first view's requests go first.
+  if (isFramed()) loadPlaylists();
   const create = () => attempt(async () => (await lazy.menu()).newPlaylist());
   const title = 'Liked songs';
   const likes = link('/playlist/likes', 'row', cover({ type: 'playlist', id: 'likes', title }), lines(title));

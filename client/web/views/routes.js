@@ -2,17 +2,15 @@
 
 import { recallInTab } from '../kept.js';
 import { BASE } from '../net/base.js';
-import { PlayReporter } from '../net/plays.js';
 import { currentPath, go, roomCode } from '../state/address.js';
-import { changed, events, hasAccount, isAdmitted, nodes, offline, player, userName } from '../state/app.js';
-import { queuePath } from '../state/deck.js';
-import { resumeRoom } from '../state/rooms.js';
+import { changed, events, hasAccount, isAdmitted, offline } from '../state/app.js';
+import { resume } from '../state/rooms.js';
 import { visit } from '../state/visit.js';
 import { fill, link } from '../ui/dom.js';
-import { toast } from '../ui/overlays.js';
 import { empty, failed, loading } from '../ui/states.js';
-import { lazy, loadAll } from './lazy.js';
-import { endedView, entryView } from './room/entry.js';
+import { startBackgroundWork } from './background.js';
+import { lazy } from './lazy.js';
+import { endedView, entryView, prefetchEntry } from './room/entry.js';
 
 /** @import {View} from '../types.js' */
 
@@ -20,10 +18,9 @@ import { endedView, entryView } from './room/entry.js';
 const LOADING_AFTER_MS = 150;
 
 const item = async () => (await lazy.item()).itemView;
-/** By the first segment of the path; cluster/api/src/calls/views.rs has the same list. @type {Map<string, () => Promise<View>>} */
+/** By the first segment of the path, apart from Home; cluster/api/src/calls/views.rs has the same list. @type {Map<string, () => Promise<View>>} */
 const VIEWS = new Map(
   Object.entries({
-    '': async () => (await lazy.home()).homeView,
     search: async () => (await lazy.search()).searchView,
     library: async () => (await lazy.browse()).browseView,
     album: item,
@@ -58,13 +55,11 @@ const VIEWS = new Map(
 const notFound = () =>
   empty('search', 'There is no such page', 'The link may be incomplete.', link('/', 'button primary', 'Home'));
 
-/** @type {Promise<void> | null} */
-let resumed = null;
-
-function resume() {
-  if (offline.isOn || !isAdmitted()) return null;
-  resumed ??= visit.room ? Promise.resolve() : resumeRoom();
-  return resumed;
+/** Starts what the first view needs and can have without a login. The view itself reports failures. */
+export function prefetchRoute() {
+  const [, section, , part = ''] = currentPath().split('/');
+  if (section === 'j' && !part.startsWith('screen')) prefetchEntry();
+  if (!section) Promise.allSettled([lazy.home(), lazy.speakers()]);
 }
 
 /** @param {string} section @param {string} id @param {string} part @returns {Promise<View>} */
@@ -73,7 +68,7 @@ async function choose(section, id, part) {
   if (visit.ended) return endedView;
   if (offline.isOn && (!section || (section === 'j' && id !== 'here' && !visit.state)))
     return (await lazy.offline()).downloadsView;
-  if (hasAccount() && !offline.isOn) (await import('../state/speakers.js')).startSpeaker();
+  if (hasAccount() && !offline.isOn) (await lazy.speakers()).startSpeaker();
   if (hasAccount()) lazy.unread().then((it) => it.startInbox(), console.error);
   if (section === 'j' && id === 'here') return (await Promise.all([lazy.localQueue(), resume()]))[0].localQueueView;
   if (section === 'j' && id) {
@@ -87,6 +82,8 @@ async function choose(section, id, part) {
   if (section === 'tv') return (await lazy.waiting()).tvView;
   if (section === 'login') return (await lazy.login()).loginRoute;
   if (!isAdmitted()) return (await lazy.login()).loginView;
+  // Home resumes the room itself, and does not wait for it.
+  if (!section) return (await lazy.home()).homeView;
   const [view] = await Promise.all([VIEWS.get(section)?.(), resume()]);
   return view ?? notFound;
 }
@@ -135,26 +132,4 @@ function followLink(event) {
   if (!anchor || anchor.target || event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
   go(anchor.pathname.slice(BASE.length) + anchor.search + anchor.hash);
-}
-
-function startBackgroundWork() {
-  const plays = new PlayReporter(nodes, player, () => (nodes.person ? '' : userName()));
-  plays.onNotice = toast;
-  events.addEventListener('room', () => plays.enter(visit.code || null));
-  const showOnLockScreen = () => {
-    if (!queuePath() || player.state === 'joining') return;
-    events.removeEventListener('tick', showOnLockScreen);
-    lazy.lockScreen().then(({ startLockScreen }) => startLockScreen(), console.error);
-  };
-  events.addEventListener('tick', showOnLockScreen);
-  const load = () => {
-    if (!document.body.classList.contains('framed') || player.state === 'joining') return;
-    events.removeEventListener('tick', load);
-    lazy.shortcuts().then(({ startShortcuts }) => startShortcuts(), console.error);
-    lazy.party().then(({ startParty }) => startParty(), console.error);
-    lazy.invite().then(({ watchWall }) => watchWall(), console.error);
-    lazy.extras().then(({ startExtras }) => startExtras(), console.error);
-    loadAll();
-  };
-  events.addEventListener('tick', load);
 }

@@ -8,7 +8,7 @@ import { liveProblem, upgradeAdvice } from '../state/live.js';
 import { sound } from '../state/sound.js';
 import { visit } from '../state/visit.js';
 import { links, speakerName } from '../texts.js';
-import { avatar, button, h, iconButton, link, live, write } from '../ui/dom.js';
+import { avatar, button, h, iconButton, isFramed, link, live, write } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
 import { attempt, toasts } from '../ui/overlays.js';
 import { later } from '../ui/states.js';
@@ -112,7 +112,7 @@ function splitWarning() {
   let dueMs = 0;
   watch(undefined, async () => {
     if (!hasAccount() || offline.isOn) return write(warning, '');
-    if (performance.now() < dueMs) return;
+    if (!isFramed() || performance.now() < dueMs) return;
     dueMs = performance.now() + SPLIT_POLL_MS;
     // The notice above it reports nodes that do not answer.
     const status = await rpc('Cluster/Status').catch(() => null);

@@ -3,6 +3,7 @@
 //! A gRPC call is declared beside its `rpc` in `proto/wire`, where `calls.proto` explains each field. Any other HTTP route is declared
 //! in [`paths`]. Admission and the log look a request up with [`Call::of`], and [`routes`] serves nothing that is not declared.
 
+pub mod gzip;
 pub mod json;
 pub mod paths;
 pub mod routes;

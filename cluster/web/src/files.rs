@@ -1,18 +1,20 @@
 //! The files of the page, which are built into `jamd`, and the policies that they are served under.
+//!
+//! The document names its files below `/web/app/VERSION/`, where the version is a hash of all of
+//! them. Those URLs are cached for good, and a node of another version does not answer them, so no
+//! page runs a mix of versions. The document and the URLs without a version are revalidated.
 
-use std::io::Write;
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use flate2::Compression;
-use flate2::write::GzEncoder;
 use http::{HeaderMap, HeaderName, StatusCode, Uri, header};
+use jam_api::calls::gzip;
 
 use super::Web;
 
-/// One file of `client/web`.
+/// One file of `client/web`, or a script that the build has made of its modules.
 struct File {
     name: &'static str,
     bytes: Bytes,
@@ -20,36 +22,56 @@ struct File {
     prepared: OnceLock<(String, Bytes)>,
 }
 
-/// Names and contents, as the build script found them.
+/// Names and contents, from the build script.
 static SOURCES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/web_files.rs"));
 const DOCUMENT: &str = "index.html";
-/// Lists all files, for a browser that keeps a copy of the app.
+/// Lists what a browser needs to keep a copy of the app.
 const INDEX: &str = "files.json";
 const WORKER: &str = "offline/worker.js";
 /// The most folders in the path of a view.
 const DEPTH_MAX: usize = 4;
+const REVALIDATED: &str = "no-cache";
+const IMMUTABLE: &str = "public, max-age=31536000, immutable";
+
+/// Sixteen hex digits, as `offline/worker.js` expects.
+static VERSION: LazyLock<String> = LazyLock::new(|| version_of(SOURCES));
 
 /// All but the document.
 static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
-    let sources = SOURCES.iter().filter(|(name, _)| *name != DOCUMENT);
     let mut files: Vec<File> =
-        sources.map(|(name, bytes)| File::new(name, Bytes::from_static(bytes))).collect();
-    let mut hasher = blake3::Hasher::new();
-    for file in &files {
-        hasher.update(&file.bytes);
-    }
-    let names: Vec<&str> = files.iter().map(|file| file.name).collect();
-    let index = serde_json::json!({"version": hasher.finalize().to_string(), "names": names});
+        SOURCES.iter().map(|(name, bytes)| File::new(name, Bytes::from_static(bytes))).collect();
+    let names: Vec<String> = files.iter().flat_map(|file| offline_paths(file.name)).collect();
+    let index = serde_json::json!({"version": *VERSION, "names": names});
     files.push(File::new(INDEX, index.to_string().into()));
     files
 });
 
 /// The document for each depth of a path. Its URLs are relative, so that it also works under a proxy's prefix.
 static DOCUMENTS: LazyLock<Vec<File>> = LazyLock::new(|| {
-    let text = include_str!("../../../client/web/index.html");
+    let text = include_str!("../../../client/web/index.html").replace("VERSION", &VERSION);
     let at = |depth| text.replace("\"/web/app/", &format!("\"{}web/app/", "../".repeat(depth)));
     (0..=DEPTH_MAX).map(|depth| File::new(DOCUMENT, at(depth).into())).collect()
 });
+
+fn version_of(sources: &[(&str, &[u8])]) -> String {
+    let mut hasher = blake3::Hasher::new();
+    for (name, bytes) in sources {
+        hasher.update(name.as_bytes()).update(blake3::hash(bytes).as_bytes());
+    }
+    hasher.finalize().to_hex()[..16].to_owned()
+}
+
+/// The paths below `/web/app/` by which a page loads a file.
+fn offline_paths(name: &str) -> Vec<String> {
+    let versioned = format!("{}/{name}", *VERSION);
+    match name.rsplit('.').next() {
+        Some("js") if name.starts_with("bundles/") || name == "boot.js" => vec![versioned],
+        Some("js") => Vec::new(),
+        Some("css") => vec![versioned],
+        // An installed app knows its manifest, and the icons in that, by URLs that never change.
+        _ => vec![versioned, name.to_owned()],
+    }
+}
 
 /// The one document. Its script reads the path.
 pub async fn page(State(web): State<Arc<Web>>, uri: Uri, headers: HeaderMap) -> Response {
@@ -64,18 +86,26 @@ pub async fn page(State(web): State<Arc<Web>>, uri: Uri, headers: HeaderMap) -> 
         (HeaderName::from_static("cross-origin-opener-policy"), "same-origin".to_owned()),
         (HeaderName::from_static("cross-origin-embedder-policy"), "require-corp".to_owned()),
     ];
-    (policies, document.respond(&headers)).into_response()
+    (policies, document.respond(&headers, REVALIDATED)).into_response()
 }
 
-/// A script, the style sheet or the icon. The document is never served without its policies.
-pub async fn file(Path(name): Path<String>, headers: HeaderMap) -> Response {
+/// A script, a style sheet or an icon. The document is never served without its policies.
+pub async fn file(Path(path): Path<String>, headers: HeaderMap) -> Response {
+    let (name, caching) = match path.split_once('/') {
+        Some((version, name)) if version == *VERSION => (name, IMMUTABLE),
+        _ => (path.as_str(), REVALIDATED),
+    };
     match FILES.iter().find(|file| file.name == name) {
         // Otherwise its scope would be limited to its own folder.
         Some(file) if file.name == WORKER => {
-            ([("service-worker-allowed", "/")], file.respond(&headers)).into_response()
+            ([("service-worker-allowed", "/")], file.respond(&headers, caching)).into_response()
         }
-        Some(file) => file.respond(&headers),
-        None => (StatusCode::NOT_FOUND, "the page has no such file\n").into_response(),
+        Some(file) => file.respond(&headers, caching),
+        None => {
+            // During an upgrade, another node behind the same cache may have this version.
+            let caching = [(header::CACHE_CONTROL, "no-store")];
+            (StatusCode::NOT_FOUND, caching, "the page has no such file\n").into_response()
+        }
     }
 }
 
@@ -98,25 +128,19 @@ impl File {
         Self { name, bytes, prepared: OnceLock::new() }
     }
 
-    fn respond(&'static self, asked: &HeaderMap) -> Response {
+    fn respond(&'static self, asked: &HeaderMap, caching: &'static str) -> Response {
         let (tag, compressed) = self.prepared.get_or_init(|| self.prepare());
-        let says = |name, word: &str| {
-            asked
-                .get(name)
-                .and_then(|said| said.to_str().ok())
-                .is_some_and(|said| said.contains(word))
-        };
+        let known = asked.get(header::IF_NONE_MATCH).and_then(|known| known.to_str().ok());
         let headers = [
             (header::CONTENT_TYPE, self.media_type()),
             (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-            // A node may have been upgraded, so a browser asks each time.
-            (header::CACHE_CONTROL, "no-cache"),
+            (header::CACHE_CONTROL, caching),
             (header::ETAG, tag),
             (header::VARY, "accept-encoding"),
         ];
-        if says(header::IF_NONE_MATCH, tag) {
+        if known.is_some_and(|known| known.contains(tag)) {
             (StatusCode::NOT_MODIFIED, headers).into_response()
-        } else if says(header::ACCEPT_ENCODING, "gzip") {
+        } else if gzip::is_accepted(asked) {
             (headers, [(header::CONTENT_ENCODING, "gzip")], compressed.clone()).into_response()
         } else {
             (headers, self.bytes.clone()).into_response()
@@ -124,10 +148,8 @@ impl File {
     }
 
     fn prepare(&self) -> (String, Bytes) {
-        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
-        let compressed = encoder.write_all(&self.bytes).and_then(|()| encoder.finish());
         let hash = blake3::hash(&self.bytes).to_hex();
-        (format!("W/\"{}\"", &hash[..16]), compressed.expect("a vector takes all bytes").into())
+        (format!("W/\"{}\"", &hash[..16]), gzip::compress(&self.bytes))
     }
 
     fn media_type(&self) -> &'static str {
@@ -145,59 +167,92 @@ impl File {
 
 #[cfg(test)]
 mod tests {
-    use std::path::{Component, Path, PathBuf};
-
     use super::*;
 
-    fn served(name: &Path) -> &'static File {
-        let file = FILES.iter().find(|file| name == Path::new(file.name));
-        file.unwrap_or_else(|| panic!("{name:?} is not served"))
+    async fn get(path: &str) -> Response {
+        file(Path(path.to_owned()), HeaderMap::new()).await
     }
 
-    /// The modules that a file names after `keyword`, outside type comments.
-    fn imports(file: &File, keyword: &str) -> Vec<&'static File> {
-        let text = String::from_utf8_lossy(&file.bytes);
-        let code = text.lines().filter(|line| !line.contains('@'));
-        let paths = code.filter_map(|line| line.split_once(keyword)?.1.split('\'').next());
-        let resolve = |import: &str| {
-            let mut name = PathBuf::from(file.name).with_file_name("");
-            for part in Path::new(import).components() {
-                match part {
-                    Component::ParentDir => drop(name.pop()),
-                    Component::Normal(part) => name.push(part),
-                    _ => {}
-                }
-            }
-            served(&name)
-        };
-        paths.map(resolve).collect()
+    fn served(name: &str) -> &'static File {
+        let file = FILES.iter().find(|file| file.name == name);
+        file.unwrap_or_else(|| panic!("{name} is not served"))
     }
 
-    #[test]
-    fn every_module_that_is_imported_is_served() {
-        for keyword in [" from '", "import('"] {
-            assert!(FILES.iter().flat_map(|file| imports(file, keyword)).count() > 0);
-        }
-    }
-
-    #[test]
-    fn the_page_is_small_and_makes_no_markup_of_text() {
+    /// The paths below `/web/app/` that the document names.
+    fn links() -> Vec<String> {
         let document = String::from_utf8_lossy(&DOCUMENTS[0].bytes);
-        let is_linked = |file: &&File| {
-            (file.name.ends_with(".js") || file.name.ends_with(".css"))
-                && document.contains(&format!("web/app/{}\"", file.name))
-        };
-        assert!(FILES.iter().filter(is_linked).count() >= 5, "the document's links were not found");
-        let mut loaded: Vec<_> = FILES.iter().filter(is_linked).chain(DOCUMENTS.first()).collect();
-        let mut read = 0;
-        while let Some(file) = loaded.get(read) {
-            let mut found = imports(file, " from '");
-            found.retain(|new| loaded.iter().all(|old| old.name != new.name));
-            loaded.extend(found);
-            read += 1;
+        let links = document.split("\"web/app/").skip(1);
+        links.filter_map(|rest| Some(rest.split_once('"')?.0.to_owned())).collect()
+    }
+
+    #[tokio::test]
+    async fn only_the_urls_of_this_version_are_cached_for_good() {
+        let current = get(&format!("{}/bundles/main.js", *VERSION)).await;
+        assert_eq!(current.status(), StatusCode::OK);
+        assert_eq!(current.headers()[header::CACHE_CONTROL], IMMUTABLE);
+
+        let other = get("0123456789abcdef/bundles/main.js").await;
+        assert_eq!(other.status(), StatusCode::NOT_FOUND);
+        assert_eq!(other.headers()[header::CACHE_CONTROL], "no-store");
+
+        for path in ["main.js", "views/room/wall.js", "style.css", "icon.svg", WORKER, INDEX] {
+            let released = get(path).await;
+            assert_eq!(released.status(), StatusCode::OK, "{path}");
+            assert_eq!(released.headers()[header::CACHE_CONTROL], REVALIDATED, "{path}");
         }
+    }
+
+    #[test]
+    fn the_version_follows_every_name_and_content() {
+        let version = version_of(&[("a.js", b"1"), ("b.js", b"2")]);
+        assert_ne!(version, version_of(&[("a.js", b"1"), ("b.js", b"3")]));
+        assert_ne!(version, version_of(&[("a.js", b"1"), ("c.js", b"2")]));
+        assert_ne!(version, version_of(&[("a.js", b"12"), ("b.js", b"")]));
+    }
+
+    #[tokio::test]
+    async fn the_offline_copy_has_all_that_the_document_names() {
+        let index: serde_json::Value = serde_json::from_slice(&served(INDEX).bytes).expect("JSON");
+        let names: Vec<String> = serde_json::from_value(index["names"].clone()).expect("names");
+        for link in links() {
+            assert!(names.contains(&link), "{link}");
+        }
+        for name in names {
+            assert_eq!(get(&name).await.status(), StatusCode::OK, "{name}");
+        }
+    }
+
+    #[test]
+    fn the_first_view_is_a_few_small_files() {
+        let links = links();
+        let is_code = |link: &&String| link.ends_with(".js") || link.ends_with(".css");
+        let file_of = |link: &String| {
+            served(link.strip_prefix(&format!("{}/", *VERSION)).expect("a versioned URL"))
+        };
+        let loaded: Vec<&File> = links.iter().filter(is_code).map(file_of).collect();
+        // A browser opens six connections to a host.
+        assert!((2..=6).contains(&loaded.len()), "{links:?}");
+
         let bytes: usize = loaded.iter().map(|file| file.prepare().1.len()).sum();
-        assert!(bytes <= 100_000, "a guest loads {bytes} bytes, and headers come on top");
+        assert!(bytes <= 75_000, "a guest loads {bytes} bytes, and headers come on top");
+    }
+
+    /// The order of `views/lazy.js` decides which other code these views wait for.
+    #[test]
+    fn the_views_that_come_first_wait_for_little_else() {
+        let main = String::from_utf8_lossy(&served("bundles/main.js").bytes);
+        for view in ["views/library/search.js", "views/library/home.js", "state/speakers.js"] {
+            let (_, rest) = main.split_once(&format!(".load('{view}', ")).expect(view);
+            let (list, _) = rest.split_once(')').expect("the end of the call");
+            let bundles: Vec<String> = serde_json::from_str(list).expect("a list");
+            let size_of = |name: &String| served(&format!("bundles/{name}")).prepare().1.len();
+            let bytes: usize = bundles.iter().map(size_of).sum();
+            assert!(bytes <= 15_000, "{view} needs {bytes} bytes in {bundles:?}");
+        }
+    }
+
+    #[test]
+    fn the_page_makes_no_markup_of_text() {
         for (name, bytes) in SOURCES {
             for word in ["innerHTML", "outerHTML", "insertAdjacentHTML"] {
                 assert!(!String::from_utf8_lossy(bytes).contains(word), "{name} has {word}");

@@ -9,6 +9,8 @@
 
 mod account;
 mod approvals;
+#[cfg(test)]
+mod bundler;
 mod calls;
 mod changes;
 mod commands;
@@ -28,6 +30,8 @@ mod probes;
 mod relay;
 mod room;
 mod rooms;
+#[cfg(test)]
+mod script;
 mod session;
 mod socket;
 mod song_ticket;

@@ -24,6 +24,7 @@ test('a book goes on at another node when the node of its page is killed', async
   await tab.tap('#play-all');
   await tab.says('#open-invite');
   await tab.says('#speed');
+  await tab.keepModule('local/deck.js');
   await trio.nodes[0].kill();
   await tab.tap('#skip');
   await tab.says('#title', 'Part 2');

@@ -20,7 +20,7 @@ export async function showProfile(artist, banner) {
   // The music is there without it, also offline.
   if (!profile) return null;
   const { picture, biography, genres, followers } = profile;
-  if (picture) banner.querySelector('.cover')?.replaceWith(cover({ ...artist, cover: picture }, 'large', banner));
+  if (picture) banner.querySelector('.cover')?.replaceWith(cover({ ...artist, cover: picture }, banner));
   const facts = [
     ...genres.map(({ id, name }) => link(pathOf({ type: 'genre', id }), 'strong', name)),
     followers > 0 && `${counted(followers, 'follower')} here`,

@@ -1,6 +1,6 @@
 // The whole library by albums, artists, songs, genres or playlists.
 
-import { add, mayAdd, whenListsPlay } from '../../state/adding.js';
+import { mayAdd, shuffleLibrary, whenListsPlay } from '../../state/adding.js';
 import { isGuest, nodes, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { button, chips, h, heading, iconButton, link } from '../../ui/dom.js';
@@ -53,9 +53,6 @@ export function libraryTabs(current) {
   observer.observe(tabs);
   return tabs;
 }
-
-export const shuffleLibrary = () =>
-  add({ type: 'library', id: 'library', title: 'the library' }, { when: whenListsPlay(), shuffle: true });
 
 /** @param {import('../../types.js').Context} context */
 export async function browseView(context) {

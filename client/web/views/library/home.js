@@ -2,24 +2,25 @@
 
 import { keep } from '../../kept.js';
 import { randomHex } from '../../net/random.js';
-import { mayAdd } from '../../state/adding.js';
+import { mayAdd, shuffleLibrary } from '../../state/adding.js';
 import { go, roomCode } from '../../state/address.js';
 import { hasAccount, isGuest, nodes, player, rpc, userName } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
 import { control } from '../../state/commands.js';
-import { createRoom, isOwnPersonal, listRooms } from '../../state/rooms.js';
+import { createRoom, isOwnPersonal, listRooms, resume } from '../../state/rooms.js';
 import { sound } from '../../state/sound.js';
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { avatar, button, chips, fill, h, heading, lines, link, section } from '../../ui/dom.js';
 import { ask, field, toggle } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
+import { later } from '../../ui/states.js';
+import { lazy } from '../lazy.js';
 import { wishTile } from '../party/wishes.js';
-import { startedTiles } from '../podcasts/shows.js';
+import { startedTiles } from '../podcasts/started.js';
 import { popular } from '../social/popular.js';
-import { emptyLibrary, shuffleLibrary } from './browse.js';
 import { likeButton } from './likes.js';
-import { mixShelf } from './mixes.js';
+import { mixShelf } from './mix-shelf.js';
 import { openMenu, pathOf, shelf } from './rows.js';
 
 /** @import {RoomSummary} from '../../types.js' */
@@ -29,68 +30,108 @@ const MIXES_WAIT_MS = 400;
 const RESUME_COVERS_MIN = 4;
 const seed = Math.floor(Math.random() * 2 ** 31);
 
+/** The first Home shows as soon as its top is there. Later ones wait for all of it, so that Back finds its place. */
+let hasShown = false;
+
+/** Only the rooms are essential. The other parts have views of their own, which report errors. */
 export async function homeView() {
-  const wishes = wishTile();
-  // Only the rooms are essential. The other parts have views of their own, which report errors.
-  const albums = (/** @type {string} */ order) =>
-    catalog('List', { type: 'album', order, seed, limit: 10 }).then(
-      ({ rows }) => rows,
-      () => null,
-    );
-  const [rooms, recent, mixes, people, charts, added, random] = await Promise.all([
+  // A guest reads the library through their room.
+  if (isGuest()) await resume();
+  const loading = Promise.all([
+    albums('added'),
     listRooms(),
     isGuest() ? [] : recentTiles().catch(() => []),
-    !isGuest() && madeForYou(),
-    hasAccount() && friends().catch(() => null),
-    hasAccount() && popular().catch(() => null),
-    albums('added'),
-    albums('random'),
+    wishTile(),
+    hasShown && lowerSections(),
   ]);
-  const [own, hour] = [rooms.find(isOwnPersonal), new Date().getHours()];
-  const resume = [...(own?.current ? [resumeTile(own.room, own.current)] : []), ...recent].slice(0, 10);
-  const resumeLeads = resume.length >= RESUME_COVERS_MIN;
+  const resumed = resume();
+  const [added, rooms, recent, wishes, lower] = await loading;
+  hasShown = true;
+
+  const own = rooms.find(isOwnPersonal);
+  const tiles = [...(own?.current ? [resumeTile(own.room, own.current)] : []), ...recent].slice(0, 10);
+  const resumeLeads = tiles.length >= RESUME_COVERS_MIN;
   const resumeSection =
-    resume.length > 0 &&
+    tiles.length > 0 &&
     section(
       'Continue listening',
       null,
-      h('div', { id: 'continue', className: resumeLeads ? 'shelf' : 'tiles' }, resume),
+      h('div', { id: 'continue', className: resumeLeads ? 'shelf' : 'tiles' }, tiles),
     );
-  const newest = added && shelf('Recently added', added, '/library/albums?order=added');
+  const newest = added && forRoom(resumed, () => shelf('Recently added', added, '/library/albums?order=added'));
   const shared = roomSection(
     rooms.filter((room) => room !== own),
-    await wishes,
+    wishes,
   );
   return h(
     'div',
     'view',
-    heading(
-      `Good ${hour < 5 || hour >= 18 ? 'evening' : hour < 12 ? 'morning' : 'afternoon'}`,
-      !!added?.length && mayAdd('now') && button('Shuffle all', shuffleLibrary, { glyph: 'shuffle' }),
-    ),
-    !isGuest() &&
-      h(
-        'div',
-        'phone',
-        chips(
-          {
-            '/playlist/likes': 'Liked songs',
-            '/podcasts': 'Podcasts',
-            '/stations': 'Stations',
-            ...(hasAccount() && { '/people': 'Friends' }),
-            '/history': 'History',
-            '/stats': 'Statistics',
-          },
-          '',
-        ),
-      ),
+    forRoom(resumed, () => greeting(!!added?.length)),
+    !isGuest() && phoneLinks(),
     resumeLeads ? [resumeSection, shared, newest] : [newest, h('div', 'pair', resumeSection, shared)],
-    added?.length === 0 && !isGuest() && emptyLibrary('No albums yet'),
-    people,
-    mixes,
-    charts,
-    random?.length === 10 && shelf('Something different', random, '/library/albums?order=random'),
+    added?.length === 0 && !isGuest() && later(async () => (await lazy.browse()).emptyLibrary('No albums yet')),
+    lower || later(lowerSections),
   );
+}
+
+/** @param {string} order */
+const albums = (order) =>
+  catalog('List', { type: 'album', order, seed, limit: 10 }).then(
+    ({ rows }) => rows,
+    () => null,
+  );
+
+async function lowerSections() {
+  await resume();
+  const [people, mixes, charts, random] = await Promise.all([
+    hasAccount() && friends().catch(() => null),
+    !isGuest() && madeForYou(),
+    hasAccount() && popular().catch(() => null),
+    albums('random'),
+  ]);
+  const different = random?.length === 10 && shelf('Something different', random, '/library/albums?order=random');
+  return [people, mixes, charts, different];
+}
+
+/**
+ * A part whose buttons play or queue, depending on the room. They take no tap until the room is known.
+ * @param {Promise<void>} resumed
+ * @param {() => HTMLElement | false} build
+ */
+function forRoom(resumed, build) {
+  const element = build();
+  if (!element) return null;
+
+  const rights = () => `${visit.isJam} ${mayAdd()} ${mayAdd('now')}`;
+  const assumed = rights();
+  const buttons = element.querySelectorAll('button');
+  for (const control of buttons) control.inert = true;
+  resumed.then(() => {
+    for (const control of buttons) control.inert = false;
+    if (rights() !== assumed) element.replaceWith(build() || '');
+  });
+  return element;
+}
+
+/** @param {boolean} hasAlbums */
+function greeting(hasAlbums) {
+  const hour = new Date().getHours();
+  return heading(
+    `Good ${hour < 5 || hour >= 18 ? 'evening' : hour < 12 ? 'morning' : 'afternoon'}`,
+    hasAlbums && mayAdd('now') && button('Shuffle all', shuffleLibrary, { glyph: 'shuffle' }),
+  );
+}
+
+function phoneLinks() {
+  const labels = {
+    '/playlist/likes': 'Liked songs',
+    '/podcasts': 'Podcasts',
+    '/stations': 'Stations',
+    ...(hasAccount() && { '/people': 'Friends' }),
+    '/history': 'History',
+    '/stats': 'Statistics',
+  };
+  return h('div', 'phone', chips(labels, ''));
 }
 
 /** The wish list is here because guests of these rooms fill it. @param {RoomSummary[]} rooms @param {HTMLElement | null} wishes */
@@ -123,10 +164,10 @@ async function madeForYou() {
 
 async function recentTiles() {
   const [{ plays }, shows] = await Promise.all([rpc('Plays/Recent', { limit: 100 }), startedTiles()]);
-  const albums = new Map(plays.map(({ song }) => [song.album_id, song]));
-  const tiles = [...albums].flatMap(([id, song]) =>
+  const played = new Map(plays.map(({ song }) => [song.album_id, song]));
+  const tiles = [...played].flatMap(([id, song]) =>
     id && !shows.has(id)
-      ? [link(pathOf({ type: 'album', id }), 'tile', cover(song, 'medium'), lines(song.album, song.artist))]
+      ? [link(pathOf({ type: 'album', id }), 'tile', cover(song), lines(song.album, song.artist))]
       : [],
   );
   return [...shows.values(), ...tiles];
@@ -143,7 +184,7 @@ function resumeTile(code, entry) {
   return h(
     'button',
     { className: 'tile', onclick },
-    cover(asRow(entry), 'medium'),
+    cover(asRow(entry)),
     lines(entry.title, 'Where you left off'),
     icon('play'),
   );

@@ -206,7 +206,7 @@ export function banner(row, kind, details, actions) {
   const title = h('h1', { dir: 'auto', className: row.title.length > LONG_TITLE_CHARS ? 'long' : '' }, row.title);
   fill(
     root,
-    cover(row, 'large', root),
+    cover(row, root),
     h('div', 'text', h('p', 'eyebrow', kind), title, h('p', '', dotted(details)), h('div', 'actions', actions)),
   );
   return root;

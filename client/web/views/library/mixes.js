@@ -1,33 +1,12 @@
 // The daily, weekly and new-arrivals mixes that the server makes for the user.
 
-import { rpc } from '../../state/app.js';
 import { h, heading, iconButton, link } from '../../ui/dom.js';
 import { dateTime } from '../../ui/format.js';
 import { empty } from '../../ui/states.js';
 import { libraryTabs } from './browse.js';
 import { hero } from './item.js';
-import { card, openMenu, shelf, songRow } from './rows.js';
-
-/** @import {Row} from '../../types.js' */
-/** @import {Mix} from '../../wire.js' */
-
-/** @type {Record<string, string>} */
-const ABOUT = { weekly: 'Songs that you have not played', new: 'From artists that you follow' };
-
-/** @returns {Promise<Mix[]>} */
-const loadMixes = async () => (await rpc('Radio/Mixes')).mixes;
-
-/** @param {Mix} mix @returns {Row} */
-const mixRow = ({ id, kind, title, songs }) => ({
-  type: 'mix',
-  id,
-  title,
-  artist: ABOUT[kind] ?? [...new Set(songs.map((song) => song.artist).filter(Boolean))].slice(0, 3).join(', '),
-  songs: songs.length,
-  length_ms: songs.reduce((sum, song) => sum + (song.length_ms ?? 0), 0),
-});
-
-export const mixShelf = async () => shelf('Made for you', (await loadMixes()).map(mixRow), '/mix');
+import { loadMixes, mixRow } from './mix-shelf.js';
+import { card, openMenu, songRow } from './rows.js';
 
 /** One mix, or without an id all of them. @param {import('../../types.js').Context} context */
 export async function mixView({ id }) {

@@ -158,7 +158,7 @@ export function card(row) {
     h(
       'li',
       { className: 'card', oncontextmenu: (event) => openMenu(event, row) },
-      link(pathOf(row), '', cover(row, 'medium'), lines(row.title, ...details)),
+      link(pathOf(row), '', cover(row), lines(row.title, ...details)),
       !isGuest() &&
         mayAdd() &&
         requesting(

@@ -4,6 +4,7 @@ import { mayAdd, requesting } from '../../state/adding.js';
 import { setQuery } from '../../state/address.js';
 import { isGuest, nodes, offline, rpc } from '../../state/app.js';
 import { asRow, catalog } from '../../state/catalog.js';
+import { afterFirstSound } from '../../state/priority.js';
 import { visit } from '../../state/visit.js';
 import { button, fill, h, iconButton, link, section, write } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
@@ -227,6 +228,7 @@ async function preferPlayable(songs) {
 }
 
 async function suggestions() {
+  await afterFirstSound();
   const requests = [
     { type: 'song', order: 'random', seed, limit: SUGGESTIONS },
     { type: 'album', order: 'added', limit: 8 },

@@ -84,7 +84,7 @@ function hero(recap) {
       missing > 0 &&
       h('p', 'quiet small', `A playlist leaves out ${counted(missing, 'song')} that you cannot play.`),
   );
-  root.append(cover(songs.find((song) => song.cover) ?? songs[0], 'large', root), text);
+  root.append(cover(songs.find((song) => song.cover) ?? songs[0], root), text);
   return root;
 }
 
@@ -133,7 +133,7 @@ export const wallRecap = () =>
     const reply = await rpc('Party/Recap', { room: visit.code }).catch(() => null);
     const top = reply?.recap?.most_upvoted.slice(0, WALL_SONGS) ?? [];
     const items = top.map(({ song, by, upvotes }) =>
-      h('li', '', cover(song, 'medium'), lines(song.title, `▲ ${upvotes}`, by, song.artist)),
+      h('li', '', cover(song), lines(song.title, `▲ ${upvotes}`, by, song.artist)),
     );
     return [
       h('h2', '', 'Thanks for coming'),

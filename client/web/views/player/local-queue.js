@@ -47,7 +47,7 @@ function nowPlaying() {
   if (!song) return null;
   const names = lines(song.title, song.artist || song.album);
   names.prepend(h('span', 'eyebrow', 'On this device'));
-  card.append(cover(song, 'medium', card), names);
+  card.append(cover(song, card), names);
   return card;
 }
 

@@ -30,7 +30,7 @@ export function lyricsView({ signal }) {
         h(
           'div',
           'row',
-          cover(current, 'small', root),
+          cover(current, root),
           lines(current.title, current.artist, !!isUntimed && 'These lyrics have no timing'),
         ),
       words(signal),

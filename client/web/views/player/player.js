@@ -61,7 +61,7 @@ export function playerBar() {
   const art = live(
     undefined,
     () => [row().id, deck().live?.album, isExpanded()],
-    () => cover(deck().isEpisode ? { ...row(), type: 'podcasts' } : row(), isExpanded() ? 'large' : 'small', root),
+    () => cover(deck().isEpisode ? { ...row(), type: 'podcasts' } : row(), root),
     h('div', 'art'),
   );
   art.onclick = toggleExpanded;

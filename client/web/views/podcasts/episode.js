@@ -11,13 +11,13 @@ import { isCurrent, playEpisode, playEpisodeHere } from '../../state/episodes.js
 import { visit } from '../../state/visit.js';
 import { cover } from '../../ui/cover.js';
 import { button, fill, h, iconButton, lines, link, live } from '../../ui/dom.js';
-import { duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
 import { attempt, menu } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { banner } from '../library/item.js';
 import { pathOf } from '../library/rows.js';
 import { episodeDetails } from './details.js';
+import { remaining } from './started.js';
 
 /** @import {Episode} from '../../types.js' */
 
@@ -27,12 +27,6 @@ const showPath = ({ song }) => pathOf({ type: 'podcasts', id: song.album_id ?? '
 /** @param {Episode} episode */
 const published = ({ published_unix: unix }) =>
   unix > 0 && new Date(unix * 1000).toLocaleDateString(undefined, { dateStyle: 'medium' });
-
-/** @param {Episode} episode */
-export function remaining({ song, finished, position_ms: positionMs }) {
-  const left = duration(Math.max(60_000, (song.length_ms ?? 0) - positionMs));
-  return finished ? 'Played' : positionMs > 0 ? `${left} left` : left;
-}
 
 /** @param {Episode} episode */
 const verb = (episode) => (visit.isJam ? 'Add' : episode.position_ms > 0 ? 'Resume' : 'Play');

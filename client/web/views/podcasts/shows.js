@@ -12,7 +12,7 @@ import { empty } from '../../ui/states.js';
 import { libraryTabs } from '../library/browse.js';
 import { banner } from '../library/item.js';
 import { pathOf } from '../library/rows.js';
-import { episodeRow, missing, playButton, remaining, withPositions } from './episode.js';
+import { episodeRow, missing, playButton, withPositions } from './episode.js';
 
 /** @import {Episode, Show} from '../../types.js' */
 
@@ -81,20 +81,7 @@ async function overview(signal, shows, episodes) {
 function showCard(show) {
   const state = show.unfinished === 0 ? 'Played' : show.book ? 'Audiobook' : `${show.unfinished} unplayed`;
   const row = showRow(show);
-  return h('li', 'card', link(pathOf(row), '', cover(row, 'medium'), lines(show.title, state, show.author)));
-}
-
-/** For the home page: the episode that was heard last of each of two shows, by the show's id. */
-export async function startedTiles() {
-  /** @type {Map<string | undefined, HTMLElement>} */
-  const tiles = new Map();
-  for (const episode of (await list('started', 6)).episodes) {
-    const { song } = episode;
-    if (tiles.size === 2 || tiles.has(song.album_id)) continue;
-    const parts = [cover({ ...song, type: 'podcasts' }, 'medium'), lines(song.title, remaining(episode), song.album)];
-    tiles.set(song.album_id, link(pathOf({ type: 'episode', id: song.id }), 'tile', parts));
-  }
-  return tiles;
+  return h('li', 'card', link(pathOf(row), '', cover(row), lines(show.title, state, show.author)));
 }
 
 function explainAdding() {

@@ -2,6 +2,7 @@
 
 import { keep, recall } from '../../kept.js';
 import { BASE } from '../../net/base.js';
+import { dialEarly } from '../../net/early-sockets.js';
 import { randomHex } from '../../net/random.js';
 import { currentPath, go, linkSecret, reload, roomCode } from '../../state/address.js';
 import { hasAccount, isAdmitted, nodes, player, rpc } from '../../state/app.js';
@@ -21,12 +22,36 @@ import { lazy } from '../lazy.js';
 /** A retry of the host's link must be the same attempt, since the link works once. */
 const hostLogin = { secret: '', attempt: randomHex(32) };
 
+/** @param {string} secret */
+const preview = async (secret) => (await nodes.post('/web/preview', { invite: secret })).invite;
+
+/** The answer for the link that the page was opened with. @type {{secret: string, invite: ReturnType<typeof preview>} | null} */
+let prefetched = null;
+
+export function prefetchEntry() {
+  const secret = linkSecret();
+  if (secret) prefetched = { secret, invite: preview(secret) };
+  // The view reports it.
+  prefetched?.invite.catch(() => {});
+  dialEarly(nodes.origin);
+}
+
+/**
+ * The prefetched answer serves once, since a link can end.
+ * @param {string} secret
+ */
+function inviteOf(secret) {
+  const known = prefetched;
+  prefetched = null;
+  return known?.secret === secret ? known.invite : preview(secret);
+}
+
 /** @param {import('../../types.js').Context} context */
 export async function entryView(context) {
   const [code, secret] = [roomCode(context.id), linkSecret()];
   hostLogin.secret ||= linkSecret('login=');
   if (hostLogin.secret) return landHost(code);
-  const invite = secret ? (await nodes.post('/web/preview', { invite: secret })).invite : null;
+  const invite = secret ? await inviteOf(secret) : null;
   const known = !invite && isAdmitted() ? (await listRooms()).find(({ room }) => room === code) : null;
   if (known && isOwnPersonal(known)) {
     await visit.open(code);
@@ -97,11 +122,14 @@ function recapLink(room) {
 /** @param {string} code @param {string} secret @param {string | undefined} role */
 function entryForm(code, secret, role) {
   const placeholder = guestNames.map((words) => words[Math.floor(Math.random() * words.length)]).join(' ');
+  // The view behind the form loads while the person reads and types. It reports a failure when it opens.
+  (secret && role !== 'listener' ? lazy.search() : lazy.queue()).catch(() => {});
   /** @param {Record<string, string>} values @param {string} submitter */
   const enter = async (values, submitter) => {
     const [name, listens] = [values.name?.trim() || placeholder, submitter !== 'as-remote'];
     // Before anything is awaited: a browser lets sound begin only inside the tap.
     if (listens) player.listen();
+    dialEarly(nodes.origin);
     try {
       if (secret) await (nodes.person ? nodes.post('/web/accept', { invite: secret }) : nodes.enter(name, secret));
     } catch (failure) {

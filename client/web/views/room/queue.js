@@ -150,7 +150,7 @@ function card(row, state, remark) {
   const root = h('div', 'now-card in-queue');
   fill(
     root,
-    cover(row, 'medium', root),
+    cover(row, root),
     h(
       'div',
       'lines',

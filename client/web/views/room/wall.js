@@ -40,7 +40,7 @@ export async function wallView({ signal, id }) {
     live(
       signal,
       () => [row().id, visit.live?.stream],
-      () => cover(row(), 'large', root),
+      () => cover(row(), root),
       h('div', 'art'),
     ),
     h(
@@ -87,7 +87,7 @@ function upNext(signal) {
         row.section !== 'list' && row.by,
         row.song.artist,
       );
-      return h('li', '', title && h('h2', 'eyebrow', title), cover(row.song, 'medium'), names);
+      return h('li', '', title && h('h2', 'eyebrow', title), cover(row.song), names);
     });
     fill(root, items);
   };

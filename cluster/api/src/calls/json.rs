@@ -25,8 +25,12 @@ pub fn encode(message: &impl Serialize) -> Bytes {
 
 /// An answer over HTTP.
 pub fn respond(message: &impl Serialize) -> Response {
+    respond_encoded(encode(message))
+}
+
+pub(super) fn respond_encoded(body: Bytes) -> Response {
     let headers = [(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "no-store")];
-    (headers, encode(message)).into_response()
+    (headers, body).into_response()
 }
 
 /// A call of a gRPC service by whoever made the request that has these extensions.

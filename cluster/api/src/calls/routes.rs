@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
-use axum::response::Response;
+use axum::response::IntoResponse;
 use axum::routing::{MethodRouter, post};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use http::Extensions;
+use http::{Extensions, HeaderMap};
 use jam_engine::error::http_error::HttpError;
 use jam_features::JsonCall;
 use jam_proto::limits::REQUEST_BYTES_MAX;
@@ -18,9 +18,18 @@ use serde::de::DeserializeOwned;
 use tonic::service::RoutesBuilder;
 use tonic::{Request, Status};
 
-use super::json::{call, parse, respond};
+use super::gzip;
+use super::json::{call, encode, parse, respond_encoded};
 use super::paths::Route;
 use super::views::APP_SECTIONS;
+
+/// The lists on the web app's Home. Their replies are long, and hold no secret.
+const COMPRESSED: [&str; 4] = [
+    "/web/api/Catalog/List",
+    "/web/api/Plays/Recent",
+    "/web/api/Radio/Mixes",
+    "/web/api/Social/Popular",
+];
 
 /// All that a node serves. For each service with JSON calls, the build script generates a method such as `add_party`.
 #[derive(Default)]
@@ -38,7 +47,7 @@ type Method<S, Asked, Reply> =
     for<'a> fn(&'a S, Request<Asked>) -> BoxFuture<'a, Result<tonic::Response<Reply>, Status>>;
 /// A method without its types, so that the router's code is compiled once for all methods.
 type Handler =
-    Arc<dyn Fn(Extensions, Bytes) -> BoxFuture<'static, Result<Response, HttpError>> + Send + Sync>;
+    Arc<dyn Fn(Extensions, Bytes) -> BoxFuture<'static, Result<Bytes, HttpError>> + Send + Sync>;
 
 include!(concat!(env!("OUT_DIR"), "/routes.rs"));
 
@@ -69,7 +78,7 @@ impl Routes {
             async move {
                 let mut request = call(&extensions, parse(&body)?);
                 request.extensions_mut().insert(JsonCall);
-                Ok(respond(method(&service, request).await?.get_ref()))
+                Ok(encode(method(&service, request).await?.get_ref()))
             }
             .boxed()
         });
@@ -77,7 +86,16 @@ impl Routes {
     }
 
     fn add_handler(&mut self, path: &str, handler: Handler) {
-        let answer = post(move |extensions: Extensions, body: Bytes| handler(extensions, body));
+        let is_compressed = COMPRESSED.contains(&path);
+        let answer =
+            post(move |extensions: Extensions, asked: HeaderMap, body: Bytes| async move {
+                let reply = handler(extensions, body).await?;
+                if !is_compressed {
+                    return Ok::<_, HttpError>(respond_encoded(reply));
+                }
+                let (encoding, reply) = gzip::negotiate(&asked, reply);
+                Ok((encoding, respond_encoded(reply)).into_response())
+            });
         let answer = answer.layer(DefaultBodyLimit::max(REQUEST_BYTES_MAX));
         self.http = std::mem::take(&mut self.http).route(path, answer);
     }

@@ -20,6 +20,7 @@ use jam_songs::packs::Rendition;
 use serde_json::{Value, json};
 
 use super::{Pages, answer, insert};
+use crate::calls::gzip;
 use crate::server::RemoteAddress;
 
 /// The media type of what only Jam reads.
@@ -94,6 +95,7 @@ pub(super) async fn manifest_json(
     State(pages): State<Arc<Pages>>,
     Path((name, quality)): Path<(String, String)>,
     extensions: Extensions,
+    headers: HeaderMap,
 ) -> Response {
     let Some(of) = parse_rendition(&name, &quality) else { return no_rendition() };
     let pack = match pages.segments.pack(of).await {
@@ -111,7 +113,9 @@ pub(super) async fn manifest_json(
     let text =
         json!({"sample_rate": sample_rate, "frames": frames, "segments": Value::from_iter(segments)})
             .to_string();
-    let mut response = Response::new(Body::from(line.whole_sound(text.into()).await));
+    let (encoding, body) = gzip::negotiate(&headers, text.into());
+    let mut response = Response::new(Body::from(line.whole_sound(body).await));
+    response.headers_mut().extend(encoding);
     insert(&mut response, header::CONTENT_TYPE, "application/json");
     insert(&mut response, header::CACHE_CONTROL, "private, no-cache");
     let Some(url) = Requester::of(&extensions).cdn_url(of.track) else { return response };
