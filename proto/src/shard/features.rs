@@ -19,11 +19,14 @@ pub(super) mod live;
 pub(super) mod loudness;
 pub(super) mod lyrics;
 pub(super) mod orders;
+pub(super) mod playlists;
+mod plays;
 pub(super) mod positions;
 pub(super) mod radio;
 mod regions;
 pub(super) mod schedules;
 mod scrobbling;
+mod speakers;
 pub(super) mod stations;
 pub(super) mod wishes;
 

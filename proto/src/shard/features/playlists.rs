@@ -17,8 +17,6 @@ mod trash;
 
 use std::sync::Arc;
 
-use super::answers::{Answer, Sender};
-use super::{Applied, Shard, Times};
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -27,6 +25,8 @@ use crate::error_code::ErrorCode;
 use crate::library::{PlaylistId, Viewer};
 use crate::people;
 use crate::playlists::{Mark, PLAYLISTS_MAX, Playlists, RECORDS_MAX, User};
+use crate::shard::answers::{Answer, Sender};
+use crate::shard::{Applied, Shard, Times};
 use crate::wire::log::v1 as log;
 use log::playlist_change::Kind;
 
@@ -62,7 +62,7 @@ impl Shard {
         &self.playlists
     }
 
-    pub(super) fn change_playlists(
+    pub(in crate::shard) fn change_playlists(
         &mut self,
         change: &log::PlaylistChange,
         times: Times,
@@ -114,7 +114,7 @@ impl Shard {
     }
 
     /// Restores the playlists from a snapshot. The library must have been restored already.
-    pub(super) fn read_playlists(
+    pub(in crate::shard) fn read_playlists(
         &mut self,
         wire: &log::PlaylistsSnapshot,
     ) -> Result<(), Malformed> {
@@ -130,7 +130,7 @@ impl Shard {
     }
 
     /// Deletes a person's playlists, likes, ratings, follows and inbox. What they added to others' playlists stays, without their name.
-    pub(super) fn forget_in_playlists(&mut self, person: &Author) {
+    pub(in crate::shard) fn forget_in_playlists(&mut self, person: &Author) {
         let user = User::of(person);
         self.playlists.put_play_queue(&user, Arc::default());
         self.playlists.forget_inbox(&user);

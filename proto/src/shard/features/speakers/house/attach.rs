@@ -6,7 +6,7 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode, device_label};
 use crate::shard::Shard;
-use crate::shard::speakers::Edit;
+use crate::shard::features::speakers::Edit;
 use crate::speakers::SPEAKERS_MAX;
 use crate::speakers::house::House;
 use crate::wire::log::v1::StoredHouseSpeaker;
@@ -15,7 +15,7 @@ use crate::wire::v1::{AttachSpeakerRequest, Speaker};
 
 impl Shard {
     /// A borrowed speaker stays where it is. This is also how it gets home once its borrower has lost the room or the right.
-    pub(in crate::shard::speakers) fn attach_in_house(
+    pub(in crate::shard::features::speakers) fn attach_in_house(
         &mut self,
         owner: PersonId,
         device: &[u8],

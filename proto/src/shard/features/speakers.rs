@@ -4,8 +4,6 @@ mod house;
 mod personal;
 mod sleep;
 
-use super::answers::Sender;
-use super::{Answer, Applied, Shard, Times};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
@@ -14,6 +12,8 @@ use crate::ids::{DeviceId, PersonId, RoomCode, check_text};
 use crate::level::FeatureLevel;
 use crate::limits::USER_NAME_BYTES_MAX;
 use crate::people;
+use crate::shard::answers::Sender;
+use crate::shard::{Answer, Applied, Shard, Times};
 use crate::speakers::house::House;
 use crate::speakers::{SPEAKERS_MAX, Speakers};
 use crate::wire::log::v1::speakers_change::Kind;
@@ -73,7 +73,7 @@ impl Shard {
         }
     }
 
-    pub(super) fn change_speakers(
+    pub(in crate::shard) fn change_speakers(
         &mut self,
         change: &log::SpeakersChange,
         times: Times,
@@ -232,7 +232,7 @@ impl Shard {
     }
 
     /// The code of a room that exists, and that a person may enter.
-    pub(super) fn entered_room(
+    pub(in crate::shard) fn entered_room(
         &self,
         person: Option<PersonId>,
         code: &str,
@@ -332,7 +332,7 @@ impl Shard {
 }
 
 impl Sender {
-    pub(super) fn account(&self) -> Result<PersonId, Denial> {
+    pub(in crate::shard) fn account(&self) -> Result<PersonId, Denial> {
         match self.kind {
             Some(people::Kind::Guest) => Err(Denial::NeedsAccount),
             _ => self.author.id().ok_or(Denial::NeedsLogin),

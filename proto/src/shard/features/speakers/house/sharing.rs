@@ -7,7 +7,7 @@ use crate::error_code::ErrorCode;
 use crate::event::Event;
 use crate::ids::{DeviceId, InviteId, PersonId, RoomCode};
 use crate::people::Purpose;
-use crate::shard::speakers::Edit;
+use crate::shard::features::speakers::Edit;
 use crate::shard::{Applied, Outcome, Shard, Times};
 use crate::wire::log::v1::{ShareSpeaker, StoredHouseSpeaker};
 
@@ -18,7 +18,7 @@ const USABLE_MAX: usize = 100;
 
 impl Shard {
     /// Its owner shares a speaker and withdraws that. Anybody may give up their own share.
-    pub(in crate::shard::speakers) fn share_speaker(
+    pub(in crate::shard::features::speakers) fn share_speaker(
         &mut self,
         by: PersonId,
         share: &ShareSpeaker,

@@ -2,8 +2,6 @@
 
 use std::ops::Range;
 
-use super::answers::Sender;
-use super::{Answer, Applied, Shard, Times};
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -16,6 +14,8 @@ use crate::limits::PIECES_MAX;
 use crate::plays::{BATCH_SPANS_MAX, COUNTS_AFTER_MS, Play, Plays, key_of};
 use crate::room::Room;
 use crate::rules::Role;
+use crate::shard::answers::Sender;
+use crate::shard::{Answer, Applied, Shard, Times};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1 as log;
 use crate::wire::log::v1::plays_change::Kind;
@@ -45,7 +45,11 @@ impl Shard {
         (owns || operates).then_some(()).ok_or(Denial::NeedsRole(Role::Owner))
     }
 
-    pub(super) fn change_plays(&mut self, change: &log::PlaysChange, times: Times) -> Applied {
+    pub(in crate::shard) fn change_plays(
+        &mut self,
+        change: &log::PlaysChange,
+        times: Times,
+    ) -> Applied {
         self.answer_once(change.caller.as_ref(), times, |shard, sender, _| {
             match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
                 Kind::Fold(fold) => shard.plays.fold(fold)?,
@@ -65,7 +69,7 @@ impl Shard {
     }
 
     /// Erases a forgotten person's plays and speakers.
-    pub(super) fn forget_listening(&mut self, person: &Author) {
+    pub(in crate::shard) fn forget_listening(&mut self, person: &Author) {
         self.plays.forget(person);
         person.id().into_iter().for_each(|id| self.speakers.put(id, Default::default()));
     }

@@ -48,14 +48,20 @@ impl Shard {
         list
     }
 
-    pub(in crate::shard::speakers) fn house_speakers(&self, person: PersonId) -> Vec<HouseSpeaker> {
+    pub(in crate::shard::features::speakers) fn house_speakers(
+        &self,
+        person: PersonId,
+    ) -> Vec<HouseSpeaker> {
         let usable = self.speakers.house.usable_by(person);
         let mut shown: Vec<_> = usable.map(|record| self.house_speaker(person, record)).collect();
         shown.sort_by(|one, other| one.name.cmp(&other.name));
         shown
     }
 
-    pub(in crate::shard::speakers) fn last_takeover(&self, person: PersonId) -> Option<Takeover> {
+    pub(in crate::shard::features::speakers) fn last_takeover(
+        &self,
+        person: PersonId,
+    ) -> Option<Takeover> {
         let stored = self.speakers.of(person)?.takeover.as_ref()?;
         let by = self.people.get(person_id(&stored.by))?.name.shown.clone();
         let is_recent = self.last_stamp.as_millis() - stored.at_ms < TAKEOVER_SHOWN_MS;
