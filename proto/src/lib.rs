@@ -73,6 +73,8 @@
 //! - [`sync`]: shared time.
 #![deny(clippy::disallowed_types, clippy::disallowed_methods)]
 
+#[doc(hidden)]
+pub mod answer;
 pub mod author;
 #[cfg(all(feature = "rpc", not(test)))]
 mod codec;

@@ -115,10 +115,10 @@ pub fn queued_song(op: &Op) -> Option<(&str, bool)> {
 
 /// Whether going back in a room reaches a song that has left its queue, and that listeners therefore have not fetched.
 pub fn goes_back_beyond_queue(state: &Shard, room: &RoomCode) -> bool {
-    state.stored_order(room).is_some_and(|order| !order.has_history())
+    state.orders().stored_order(room).is_some_and(|order| !order.has_history())
 }
 
 /// Whether a room is about to change to a song that listeners have not fetched.
 pub fn is_switching_song(state: &Shard, room: &RoomCode) -> bool {
-    state.stored_order(room).is_some_and(Order::is_switching)
+    state.orders().stored_order(room).is_some_and(Order::is_switching)
 }

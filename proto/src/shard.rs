@@ -6,25 +6,30 @@
 mod answers;
 mod bans;
 mod commands;
+mod contexts;
 mod derived;
 mod dispatch;
 mod eviction;
 mod features;
 mod gains;
+mod hooks;
+mod level_rules;
 pub(crate) mod levels;
 mod library;
 mod lifetimes;
 mod lineage;
 mod lost;
-mod machine_accounts;
 mod machines;
 mod nodes;
 mod opening;
 mod outage;
 mod people;
+mod queries;
 mod quotas;
 mod refound;
+mod released;
 mod rights;
+mod rooms;
 mod sessions;
 mod settings;
 mod stamps;
@@ -41,24 +46,21 @@ use imbl::{OrdMap, OrdSet};
 use crate::author::Author;
 use crate::command::Reply;
 use crate::convert::{Malformed, within_range};
-use crate::event::{Event, EventKind, Song};
+use crate::event::{Event, Song};
 use crate::ids::{ContentHash, Origin, RoomCode, SessionId, TrackId};
 use crate::level::FeatureLevel;
 use crate::library::Library;
 use crate::people::{Denial, People};
-use crate::playlists::Playlists;
-use crate::plays::Plays;
-use crate::room::{Room, Turnover};
+use crate::room::Room;
 use crate::settings::Settings;
-use crate::speakers::Speakers;
 use crate::sync::Succession;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1 as log;
 use crate::wire::v1::Track;
-pub use answers::Answer;
 use answers::Answers;
+pub use answers::{Answer, Edited};
+use contexts::CoreEditor;
 use features::Features;
-pub use features::playlists::Edited;
 use lifetimes::Lifetimes;
 use log::log_entry::Op;
 pub use nodes::VACANT;
@@ -72,26 +74,39 @@ use uses::Uses;
 /// snapshots can be encoded and lists computed while entries are applied.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Shard {
+    core: Core,
+    features: Features,
+    is_level_held: bool,
+    epoch: log::ClockEpoch,
+    succession: Succession,
+    sessions: Sessions,
+    answers: Answers,
+    /// For each place (the `--id` of a node), the Raft id that has it now, or [`VACANT`].
+    replacements: BTreeMap<u64, u64>,
+    /// A Raft id above all that were given to replacements, or 0 if none was given.
+    next_node: u64,
+    /// The record of each machine, by place.
+    machines: OrdMap<u64, log::Machine>,
+    /// `None`: no recovery or restore founded this cluster.
+    lineage: Option<log::Lineage>,
+}
+
+/// The rooms, people, catalog and tracks that features build on. A feature may read all of it,
+/// and changes it only through the operations of its context.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Core {
     /// The rules in force.
     level: FeatureLevel,
-    is_level_held: bool,
     settings: Settings,
     last_stamp: SharedTime,
     /// The sum of the jumps of stamps at the start of epochs that do not count towards expiry: see [`Shard::aged`].
     skipped: Flicks,
-    epoch: log::ClockEpoch,
-    succession: Succession,
     rooms: OrdMap<RoomCode, Arc<Room>>,
     lifetimes: Lifetimes,
     holdings: Holdings,
-    sessions: Sessions,
     people: People,
     library: Library,
-    features: Features,
-    answers: Answers,
-    playlists: Playlists,
-    speakers: Speakers,
-    plays: Plays,
     tracks: OrdMap<TrackId, Arc<Track>>,
     /// The tags of each committed track, which its queue entries share.
     songs: OrdMap<TrackId, Arc<Song>>,
@@ -101,14 +116,6 @@ pub struct Shard {
     uses: Uses,
     /// Committed tracks whose bytes no member has any more.
     lost: OrdSet<TrackId>,
-    /// For each place (the `--id` of a node), the Raft id that has it now, or [`VACANT`].
-    replacements: BTreeMap<u64, u64>,
-    /// A Raft id above all that were given to replacements, or 0 if none was given.
-    next_node: u64,
-    /// The record of each machine, by place.
-    machines: OrdMap<u64, log::Machine>,
-    /// `None`: no recovery or restore founded this cluster.
-    lineage: Option<log::Lineage>,
 }
 
 /// What one log entry did.
@@ -165,25 +172,26 @@ impl Shard {
     /// node. The caller stops at an entry above the level of its build: see [`crate::level::check_entry`].
     pub fn apply(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
-        self.expire_trash(times.aged);
+        self.features.playlists.expire_trash(&mut CoreEditor(&mut self.core), times.aged);
         let sources =
-            matches!(entry.op, Some(Op::Library(_))).then(|| self.library.sources.clone());
+            matches!(entry.op, Some(Op::Library(_))).then(|| self.core.library.sources.clone());
         let stated = FeatureLevel(entry.level);
         let applied = match &entry.op {
             Some(op) if levels::needed(op) > stated => Err(Malformed::Contradiction("its level")),
             Some(Op::RaiseLevel(raise)) => Ok(self.raise_level(raise, times)),
-            Some(_) if stated > self.level => Err(Malformed::Contradiction("its level")),
+            Some(_) if stated > self.core.level => Err(Malformed::Contradiction("its level")),
             Some(Op::HoldLevel(hold)) => {
                 self.is_level_held = hold.is_held;
-                Ok(Applied::only(Outcome::Level(self.level)))
+                Ok(Applied::only(Outcome::Level(self.core.level)))
             }
             Some(Op::SetSetting(setting)) => {
-                self.set_setting(setting).map(|()| Applied::only(Outcome::Level(self.level)))
+                self.set_setting(setting).map(|()| Applied::only(Outcome::Level(self.core.level)))
             }
             Some(Op::OpenSession(open)) => self.open_session(open, times.aged),
             Some(Op::Command(command)) => self.command(command, times),
             Some(Op::RegisterTrack(register)) => {
-                self.register_track(register, times.aged).map(Applied::only)
+                let deferred = &mut self.features.deferred;
+                self.core.register_track(deferred, register, times.aged).map(Applied::only)
             }
             Some(Op::ForgetTrack(forget)) => self.forget_track(forget),
             Some(Op::SetDerived(set)) => self.set_derived(set),
@@ -209,67 +217,33 @@ impl Shard {
         if let Some(Op::RemoveNode(remove)) = &entry.op {
             self.end_rights_of_node(remove.place, times, &mut applied);
         }
-        self.settle_guest_access(
-            sources.is_some_and(|it| it != self.library.sources),
-            times,
-            &mut applied,
-        );
-        self.settle_orders(&mut applied, times);
-        self.settle_live(&mut applied, times);
+
+        let has_source_changed = sources.is_some_and(|it| it != self.core.library.sources);
+        self.settle_features(has_source_changed, times, &mut applied);
         applied
     }
 
     fn raise_level(&mut self, raise: &log::RaiseLevel, times: Times) -> Applied {
-        let had_rules = self.has_rules();
-        let had_household_rules = self.has_household_rules();
-        let had_mastered_rules = self.level >= FeatureLevel::MASTERED;
+        let had_rules = self.core.has_rules();
+        let had_household_rules = self.core.has_household_rules();
+        let had_mastered_rules = self.core.level >= FeatureLevel::MASTERED;
         if !self.is_level_held {
-            self.level = self.level.max(FeatureLevel(raise.level));
+            self.core.level = self.core.level.max(FeatureLevel(raise.level));
         }
-        let mut applied = Applied::only(Outcome::Level(self.level));
-        if self.has_rules() && !had_rules {
-            self.rooms.keys().for_each(|code| self.lifetimes.mark_used(code, times.aged));
+        let mut applied = Applied::only(Outcome::Level(self.core.level));
+        if self.core.has_rules() && !had_rules {
+            for code in self.core.rooms.keys() {
+                self.core.lifetimes.mark_used(code, times.aged);
+            }
             applied.events = self.make_guests_members(times);
         }
-        if self.has_household_rules() && !had_household_rules {
+        if self.core.has_household_rules() && !had_household_rules {
             self.begin_household_rules(times, &mut applied);
         }
-        if self.level >= FeatureLevel::MASTERED && !had_mastered_rules {
+        if self.core.level >= FeatureLevel::MASTERED && !had_mastered_rules {
             applied.gone.extend(self.drop_mp3_renditions());
         }
         applied
-    }
-
-    fn has_rules(&self) -> bool {
-        self.level >= FeatureLevel::RULES
-    }
-
-    /// Appends an event to a room, and updates the features, counts and indexes that depend on rooms.
-    fn append(&mut self, code: &RoomCode, mut kind: EventKind, by: &Author, times: Times) -> Event {
-        self.join_playing_album(code, &mut kind, times);
-        self.follow_evening(code, &kind, times);
-        self.follow_order(code, &kind, times);
-        // A weekly time takes the name of its owner off the controls, but not off entries and notes.
-        let is_control = !matches!(kind, EventKind::Enqueued { .. } | EventKind::Noted { .. });
-        let is_scheduled = times.is_scheduled && !by.is_upkeep() && !by.is_automatic();
-        let schedule = (is_scheduled && is_control).then(Author::schedule);
-        let by = schedule.as_ref().unwrap_or(by);
-        let room = Arc::make_mut(self.rooms.get_mut(code).expect("the caller has found the room"));
-        let before = weight::of(room);
-        let mut turnover = Turnover::default();
-        let event = room.append(kind, by, times.stamp, times.effective_in(room), &mut turnover);
-        self.held = self.held - before + weight::of(room);
-        self.count_turnover(code, &turnover, times.aged);
-        self.follow_arrivals(code, &event);
-        if event.kind == EventKind::Closed {
-            self.remove_room(code, times.aged);
-        }
-        event
-    }
-
-    fn count_turnover(&mut self, code: &RoomCode, turnover: &Turnover, aged: SharedTime) {
-        self.uses.turn_over(code, turnover, aged);
-        self.holdings.turn_over(turnover);
     }
 
     fn begin_epoch(
@@ -320,17 +294,11 @@ impl Shard {
     /// Whether a room is paused when nobody listens.
     #[doc(hidden)]
     pub fn needs_listeners(&self, room: &Room) -> bool {
-        if self.level >= FeatureLevel::ALARMS { room.is_sounding() } else { room.needs_listeners() }
-    }
-
-    /// A room. Cloning the `Arc` shares it.
-    pub fn room(&self, code: &RoomCode) -> Option<&Arc<Room>> {
-        self.rooms.get(code)
-    }
-
-    /// All rooms, by code.
-    pub fn rooms(&self) -> impl Iterator<Item = (&RoomCode, &Room)> {
-        self.rooms.iter().map(|(code, room)| (code, room.as_ref()))
+        if self.core.level >= FeatureLevel::ALARMS {
+            room.is_sounding()
+        } else {
+            room.needs_listeners()
+        }
     }
 
     /// Where the client of an open session came from, if that is known.
@@ -345,7 +313,7 @@ impl Shard {
 
     /// The feature level in force.
     pub fn level(&self) -> FeatureLevel {
-        self.level
+        self.core.level
     }
 
     /// Whether an operator holds the feature level where it is.
@@ -365,7 +333,7 @@ impl Shard {
 
     /// The last stamp given.
     pub fn last_stamp(&self) -> SharedTime {
-        self.last_stamp
+        self.core.last_stamp
     }
 }
 

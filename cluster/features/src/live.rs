@@ -11,7 +11,7 @@ use jam_fetch::{Fetcher, address};
 use jam_people::Requester;
 use jam_proto::author::User;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::ids::RoomCode;
+use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::level::FeatureLevel;
 use jam_proto::live::Kind;
 use jam_proto::wire::log::v1::change_live::Kind as Change;
@@ -47,7 +47,8 @@ impl Live for LiveService {
         let wire::EndLiveRequest { room, stream, user, request } = request.into_inner();
         let change = ChangeLive { room, stream, kind: Some(Change::End(true)) };
         let caller = caller(&self.changes, &who, &user, request).await?;
-        let ended = self.changes.commit(live_operation(caller, change)).await?.value > 0;
+        let answer = self.changes.commit(live_operation(caller, change)).await?;
+        let ended = answer.decode::<Option<EntryId>>().is_some();
         Ok(Response::new(wire::EndLiveReply { ended }))
     }
 
@@ -87,7 +88,7 @@ async fn start(
     let state = changes.current().await?;
     if known_kind == Some(Kind::Station) && state.answer_to(&caller).is_none() {
         let user = User::new(who.person(), &user);
-        let saved = state.stations_of(&user).to_vec();
+        let saved = state.stations().stations_of(&user).to_vec();
         // Only somebody who may start the station makes this node fetch it.
         let tried = starting(start.clone());
         let trying = changes.clone();
@@ -99,7 +100,7 @@ async fn start(
             start.name = own.map_or_else(|| probe::name_or_host(&announced, &url), |it| it.name);
         }
     }
-    Ok(changes.commit(starting(start)).await?.value)
+    Ok(changes.commit(starting(start)).await?.decode::<EntryId>().0)
 }
 
 fn unplayable(why: &str) -> ApiError {

@@ -11,7 +11,6 @@ use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_fetch::Fetcher;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::live::{Kind, Station};
-use jam_proto::shard::Shard;
 use jam_sender::{Encoder, POLL_INTERVAL, Sender};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -64,7 +63,7 @@ impl Job for FetchStations {
 
     async fn run(&mut self, leader: &Leader) {
         let mut before = std::mem::take(&mut self.running);
-        for station in leader.group.read(Shard::stations_to_fetch) {
+        for station in leader.group.read(|state| state.live().stations_to_fetch(state.core())) {
             let key = (station.room.clone(), station.stream);
             let task = before.remove(&key).unwrap_or_else(|| {
                 let mut task = JoinSet::new();

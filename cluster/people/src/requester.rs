@@ -61,7 +61,9 @@ impl Requester {
     pub fn listener(&self) -> Result<Option<Author>, ApiError> {
         let borrower =
             self.login().zip(self.borrowed()).and_then(|((directory, _), (device, run))| {
-                directory.group.read(|state| Some(state.borrowed_room(device, run)?.1.clone()))
+                directory.group.read(|state| {
+                    Some(state.speakers().borrowed_room(state.core(), device, run)?.1.clone())
+                })
             });
         borrower.map_or_else(|| self.author(), |borrower| Ok(Some(borrower)))
     }
@@ -77,7 +79,8 @@ impl Requester {
         };
         let at_ms = spans.first().map_or(i64::MAX, |span| span.until_ms);
         let loan = directory.group.read(|state| {
-            let (borrower, time) = state.borrowed_time(device, run, room, at_ms)?;
+            let (borrower, time) =
+                state.speakers().borrowed_time(state.core(), device, run, room, at_ms)?;
             Some((borrower.clone(), time))
         });
         let (borrower, time) = loan.ok_or(Denial::NotInvited)?;
@@ -209,7 +212,9 @@ impl Requester {
     }
 
     fn resolve(&self, state: &Shard, named: &RoomCode) -> RoomCode {
-        let lent = self.borrowed().and_then(|(device, run)| state.aliased_room(device, run, named));
+        let lent = self.borrowed().and_then(|(device, run)| {
+            state.speakers().aliased_room(state.core(), device, run, named)
+        });
         lent.unwrap_or_else(|| named.clone())
     }
 
@@ -217,7 +222,10 @@ impl Requester {
         let Some((device, run)) = self.borrowed() else {
             return state.may_enter(self.person(), room);
         };
-        let lent = state.borrowed_room(device, run).filter(|(code, _)| code == room);
+        let lent = state
+            .speakers()
+            .borrowed_room(state.core(), device, run)
+            .filter(|(code, _)| code == room);
         lent.map(drop).ok_or(Denial::NotInvited)
     }
 
@@ -228,7 +236,11 @@ impl Requester {
         track: TrackId,
     ) -> Result<(), Denial> {
         let Some((device, run)) = self.borrowed() else { return hears(state, person, track) };
-        state.may_borrowed_hear(device, run, track).then_some(()).ok_or(Denial::TrackGone)
+        state
+            .speakers()
+            .may_borrowed_hear(state.core(), device, run, track)
+            .then_some(())
+            .ok_or(Denial::TrackGone)
     }
 
     /// A no counts only from a node that has caught up: the right may be a moment old.

@@ -118,7 +118,12 @@ pub fn list(group: &Group, blobs: &Blobs) -> Vec<LostSong> {
         };
         let mut ids: Vec<TrackId> = shard
             .lost()
-            .chain(missing.iter().map(|hash| hash.track()).filter(|id| shard.is_essential(*id)))
+            .chain(
+                missing
+                    .iter()
+                    .map(|hash| hash.track())
+                    .filter(|id| shard.deferred_tracks().is_essential(shard.core(), *id)),
+            )
             .collect();
         ids.sort_unstable();
         ids.dedup();

@@ -69,7 +69,7 @@ fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
             found["role"] = json!(role.as_str());
             // Whoever only looks is seen by nobody, so they learn no guest's name.
             found["members"] = json!(room.members().len());
-            let song = shard.song_for_invite(code, now);
+            let song = shard.guest_access().song_for_invite(shard.core(), code, now);
             found["song"] =
                 song.map_or(Value::Null, |it| json!({"title": it.title, "artist": it.artist}));
         }

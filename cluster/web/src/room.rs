@@ -139,7 +139,10 @@ impl Told {
         let user = User::of(author);
         // The page may get the state that closes requests only after this message.
         let (removed, is_closed) = web.rooms.group.read(|it| {
-            (removed::requests_of(it, &visitor.room, &user), it.are_requests_closed(&visitor.room))
+            (
+                removed::requests_of(it, &visitor.room, &user),
+                it.evenings().are_requests_closed(&visitor.room),
+            )
         });
         if removed == self.removed {
             return Ok(0);

@@ -107,7 +107,8 @@ pub async fn queue(
             view["index"] = json!(index);
             view["before_ms"] = json!(before_ms);
             if history {
-                let origin = shard.origin_of(room.code(), it);
+                let origin =
+                    shard.evenings().origin_of(shard.core(), shard.orders(), room.code(), it);
                 view["requested"] = json!(!origin.by.is_empty());
                 view["list"] = json!(origin.list);
             }
@@ -143,7 +144,10 @@ async fn read(
 ) -> Result<Response, HttpError> {
     let (code, who) = (RoomCode::parse(room).map_err(ApiError::from)?, Requester::of(extensions));
     who.expect_enter(&code).await?;
-    let room = web.rooms.group.read(|shard| shard.room_seen_by(who.person(), &code));
+    let room = web
+        .rooms
+        .group
+        .read(|shard| shard.guest_access().room_seen_by(shard.core(), who.person(), &code));
     let room = room.ok_or(ApiError::RoomUnknown(code))?;
     look(web, &who, move |shard, _| read(shard, &room)).await
 }

@@ -61,8 +61,10 @@ struct ListView {
 
 impl ListView {
     fn of(shard: &Shard, room: &Room, at: SharedTime, entries: &[Entry]) -> Option<Self> {
-        let order =
-            shard.stored_order(room.code()).and_then(|_| shard.order_at(room.code(), at))?;
+        let order = shard
+            .orders()
+            .stored_order(room.code())
+            .and_then(|_| shard.orders().order_at(shard.view(), room.code(), at))?;
         let own =
             entries.iter().filter(|it| order.row_of(it.id).is_some_and(|row| row.key().is_some()));
         order.list().map(|list| Self {
@@ -212,10 +214,10 @@ impl RoomView {
                 .collect(),
             last_action: room.last_action().map(ActionView::from),
             stopped: room.stopped().map(ActionView::from),
-            requests_closed: shard.are_requests_closed(room.code()),
-            recap_unix: shard.recap_unix(room.code()),
+            requests_closed: shard.evenings().are_requests_closed(room.code()),
+            recap_unix: shard.evenings().recap_unix(room.code()),
             live: room.live().map(LiveView::from),
-            live_failure: shard.live_failure(room.code()).map(LiveFailure::from),
+            live_failure: shard.live().live_failure(room.code()).map(LiveFailure::from),
         }
     }
 

@@ -3,6 +3,7 @@
 use imbl::{OrdMap, Vector};
 
 use super::{Applied, Outcome, Shard, Times};
+use crate::answer::{Decode, Encode, Revised};
 use crate::author::Author;
 use crate::command::{Rejection, Reply};
 use crate::convert::Malformed;
@@ -25,6 +26,21 @@ pub struct Answer {
     pub value: u64,
 }
 
+/// What a change of a playlist or of the likes did.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Edited {
+    /// The entries or marks that it added, removed or moved.
+    pub count: u32,
+    /// The first of the added entries, or 0.
+    pub first_entry: u32,
+}
+
+/// What a change may answer with: a value of [`crate::answer`], with or without a revision.
+pub(super) trait IntoAnswer {
+    fn into_answer(self) -> Answer;
+}
+
 /// Who asks for a change.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sender {
@@ -35,6 +51,15 @@ pub(crate) struct Sender {
     pub operates: bool,
 }
 
+/// Who has proposed a change, when it takes effect, and where its events go.
+pub(super) struct Proposal<'a> {
+    pub sender: &'a Sender,
+    /// `None`: a node has proposed it on its own.
+    pub caller: Option<&'a log::Caller>,
+    pub times: Times,
+    pub applied: &'a mut Applied,
+}
+
 /// The answers to the last requests that were applied.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Answers {
@@ -43,9 +68,10 @@ pub(super) struct Answers {
 }
 
 impl Answer {
-    /// An answer without a revision.
-    pub(crate) fn of(value: impl Into<u64>) -> Self {
-        Self { revision: 0, value: value.into() }
+    /// Reads the value as the type with which its change answers.
+    #[doc(hidden)]
+    pub fn decode<T: Decode>(self) -> T {
+        T::decode(self.value)
     }
 
     /// Extracts the answer from the outcome of a change. Returns `None` for the outcome of any other operation.
@@ -57,7 +83,45 @@ impl Answer {
     }
 }
 
+impl Edited {
+    /// Decodes the answer to any change but `create`.
+    pub fn from_answer(answer: Answer) -> Self {
+        Self { count: answer.value as u32, first_entry: (answer.value >> 32) as u32 }
+    }
+
+    /// The inverse of [`Self::from_answer`].
+    pub(super) fn encode(self) -> u64 {
+        (u64::from(self.first_entry) << 32) | u64::from(self.count)
+    }
+}
+
+impl IntoAnswer for Answer {
+    fn into_answer(self) -> Answer {
+        self
+    }
+}
+
+impl<T: Encode> IntoAnswer for T {
+    fn into_answer(self) -> Answer {
+        Answer { revision: 0, value: self.encode() }
+    }
+}
+
+impl<T: Encode> IntoAnswer for Revised<T> {
+    fn into_answer(self) -> Answer {
+        Answer { revision: self.revision, value: self.value.encode() }
+    }
+}
+
 impl Sender {
+    /// The sender's account. Guests and people without a login have none.
+    pub fn account(&self) -> Result<PersonId, Denial> {
+        match self.kind {
+            Some(Kind::Guest) => Err(Denial::NeedsAccount),
+            _ => self.author.id().ok_or(Denial::NeedsLogin),
+        }
+    }
+
     /// A key for the sender that survives renames.
     pub fn key(&self) -> Author {
         key_of(&self.author)
@@ -115,17 +179,21 @@ impl Shard {
         &mut self,
         caller: Option<&log::Caller>,
         times: Times,
-        change: impl FnOnce(&mut Self, &Sender, &mut Applied) -> Result<Answer, Rejection>,
+        change: &dyn Fn(&mut Self, Proposal<'_>) -> Result<Answer, Rejection>,
     ) -> Applied {
-        let caller = caller.cloned().unwrap_or_default();
+        let nobody = log::Caller::default();
+        let known = caller.unwrap_or(&nobody);
         let mut applied = Applied::only(Outcome::Nothing);
-        let result = match self.answer_to(&caller) {
+        let result = match self.answer_to(known) {
             Some(first) => Ok(first),
-            None => self.sender(&caller).and_then(|sender| change(self, &sender, &mut applied)),
+            None => self.sender(known).and_then(|sender| {
+                change(self, Proposal { sender: &sender, caller, times, applied: &mut applied })
+            }),
         };
         if let Ok(answer) = result {
-            self.answers.insert(&caller.request, answer);
+            self.answers.insert(&known.request, answer);
         }
+
         let Answer { revision, value } = result.clone().unwrap_or_default();
         applied.outcome = Outcome::Command(Reply {
             revision: Revision(revision),
@@ -138,9 +206,9 @@ impl Shard {
 
     fn sender(&self, caller: &log::Caller) -> Result<Sender, Rejection> {
         if let Some(device) = DeviceId::optional(&caller.device).map_err(Malformed::from)? {
-            let person = self.people.of_device(device).ok_or(Denial::LoggedOut)?;
+            let person = self.core.people.of_device(device).ok_or(Denial::LoggedOut)?;
             let person = match PersonId::optional(&caller.borrower).map_err(Malformed::from)? {
-                Some(borrower) => self.people.get(borrower).ok_or(Denial::PersonUnknown)?,
+                Some(borrower) => self.core.people.get(borrower).ok_or(Denial::PersonUnknown)?,
                 None => person,
             };
             let operates = person.kind == Kind::Operator;

@@ -1,16 +1,16 @@
 //! A ban ends the invite that the person came by, because they could otherwise return under another name. From level 16 it
 //! also ends every guest link of the room, since they may have seen any of them.
 
-use super::{Shard, Times};
+use super::{Core, Shard, Times};
 use crate::author::Author;
 use crate::command::{Command, RoomCommand};
 use crate::ids::{InviteId, RoomCode};
 use crate::level::FeatureLevel;
-use crate::people::Purpose;
+use crate::people::{Kind, Purpose};
 use crate::rules::{MemberChange, Role};
 use crate::wire::v1::ClosedLink;
 
-impl Shard {
+impl Core {
     pub(super) fn end_invite_of_banned(&mut self, person: &Author, code: &RoomCode, times: Times) {
         let mut ended = Vec::from_iter(self.invite_ended_by_ban(person, code));
         if self.level >= FeatureLevel::CONTROLS {
@@ -27,6 +27,15 @@ impl Shard {
         }
     }
 
+    /// The invite that a ban of this person ends. They could use it to come back as a new guest.
+    pub(super) fn invite_ended_by_ban(&self, person: &Author, code: &RoomCode) -> Option<InviteId> {
+        let person = self.people.get(person.id()?)?;
+        let is_ended = person.kind == Kind::Guest || self.level >= FeatureLevel::GUESTS;
+        person.rooms.get(code).filter(|_| is_ended).map(|came| came.invite)
+    }
+}
+
+impl Shard {
     /// The open invite that an applied command has ended, if it was a ban. A retry of the command gets the same answer.
     /// Guest links come first, and count as one with the most uses and the latest end among them.
     #[doc(hidden)]
@@ -37,19 +46,19 @@ impl Shard {
         let stamp = self.sessions.settled_at(sent)?;
         // An invite keeps the stamp of the log entry that ended it, and no two entries have the same.
         let role_if_ended = |id: InviteId| {
-            let invite = self.people.invite(id).filter(|invite| invite.expires == stamp)?;
+            let invite = self.core.people.invite(id).filter(|invite| invite.expires == stamp)?;
             let Purpose::Room(_, role) = &invite.purpose else { return None };
             Some(*role)
         };
-        let mut ended = self.people.invites_to(&sent.room);
+        let mut ended = self.core.people.invites_to(&sent.room);
         ended.retain(|id| role_if_ended(*id) == Some(Role::Guest));
         if ended.is_empty() {
             ended.push(self.invite_ended_by_ban(person, &sent.room)?);
         }
-        let ends = ended.iter().filter_map(|id| self.people.invite_expires_unix(*id));
+        let ends = ended.iter().filter_map(|id| self.core.people.invite_expires_unix(*id));
         Some(ClosedLink {
             role: role_if_ended(*ended.first()?)?.as_str().to_owned(),
-            uses: ended.iter().map(|id| self.people.invite_uses_at_ban(*id)).max()?,
+            uses: ended.iter().map(|id| self.core.people.invite_uses_at_ban(*id)).max()?,
             expires_unix: ends.max().unwrap_or(0),
         })
     }

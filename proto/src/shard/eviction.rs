@@ -5,10 +5,11 @@
 
 use super::{Shard, Times};
 use crate::author::Author;
+use crate::denial::Denial;
 use crate::event::{Event, EventKind};
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
-use crate::people::{Actor, Change, Denial, Kind, Person, Purpose, Request};
+use crate::people::{Actor, Change, Kind, Person, Purpose, Request};
 use crate::room::Room;
 use crate::rules::{MemberChange, Role};
 use crate::settings::Cap;
@@ -27,21 +28,22 @@ impl Shard {
         request: &Request,
         is_idle: impl Fn(&Person) -> bool,
     ) -> Vec<PersonId> {
-        let Some(room) = self.joined_by(request).filter(|_| self.level >= FeatureLevel::GUESTS)
+        let Some(room) =
+            self.joined_by(request).filter(|_| self.core.level >= FeatureLevel::GUESTS)
         else {
             return Vec::new();
         };
         let is_idle_guest = |person: &&Person| person.kind == Kind::Guest && is_idle(person);
         let mut in_room = Vec::new();
         let mut anywhere = Vec::new();
-        if room.member_count() + CANDIDATES >= self.settings.cap(Cap::Members) {
+        if room.member_count() + CANDIDATES >= self.core.settings.cap(Cap::Members) {
             let members =
-                room.members().into_iter().filter_map(|(it, _)| self.people.get(it.id()?));
+                room.members().into_iter().filter_map(|(it, _)| self.core.people.get(it.id()?));
             in_room.extend(members.filter(is_idle_guest));
             in_room.sort_by_cached_key(|guest| guest.devices.values().map(|it| it.seen).max());
         }
-        if self.people.guest_count() + CANDIDATES >= self.settings.cap(Cap::Guests) {
-            let idle = self.people.least_recently_seen().filter(is_idle_guest);
+        if self.core.people.guest_count() + CANDIDATES >= self.core.settings.cap(Cap::Guests) {
+            let idle = self.core.people.least_recently_seen().filter(is_idle_guest);
             anywhere.extend(idle.filter(|guest| self.may_forget(guest)).take(CONSIDERED));
             anywhere.sort_by_cached_key(|guest| self.roles_of(guest).any(|role| role.is_ok()));
         }
@@ -79,11 +81,11 @@ impl Shard {
         code: &RoomCode,
         times: Times,
     ) -> Option<Events> {
-        let guest = self.people.get(id).filter(|person| person.kind == Kind::Guest)?;
+        let guest = self.core.people.get(id).filter(|person| person.kind == Kind::Guest)?;
         let cap = denial.cap()?;
         let used = self.used(cap).unwrap_or(self.room(code)?.member_count());
         // Lowering a cap removes nobody: newcomers are refused until the count is back at the cap.
-        if self.level >= FeatureLevel::LIBRARY && used > self.settings.cap(cap) {
+        if self.core.level >= FeatureLevel::LIBRARY && used > self.core.settings.cap(cap) {
             return None;
         }
         if cap == Cap::Members {
@@ -112,7 +114,7 @@ impl Shard {
     }
 
     fn joined_by(&self, request: &Request) -> Option<&Room> {
-        match &self.people.invite(request.change.used_invite()?)?.purpose {
+        match &self.core.people.invite(request.change.used_invite()?)?.purpose {
             Purpose::Room(code, _) => self.room(code).map(AsRef::as_ref),
             _ => None,
         }

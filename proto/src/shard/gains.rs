@@ -5,13 +5,13 @@
 
 use std::sync::Arc;
 
-use super::{Shard, Times};
+use super::{Core, Times};
 use crate::event::{EventKind, Song};
 use crate::ids::RoomCode;
 use crate::level::FeatureLevel;
 use crate::loudness::Gain;
 
-impl Shard {
+impl Core {
     pub(super) fn keeps_album_gains(&self) -> bool {
         self.level >= FeatureLevel::MASTERED
     }

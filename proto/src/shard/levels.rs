@@ -4,9 +4,9 @@
 //! by default, old nodes would skip what new nodes apply.
 
 use super::dispatch;
+use super::features::{playlists, plays, speakers};
 use crate::command_info::CommandInfo;
 use crate::level::FeatureLevel;
-use crate::speakers::house::House;
 use crate::wire::log::v1 as log;
 use log::log_entry::Op;
 
@@ -17,9 +17,9 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::Command(command) => needed_by(command),
         Op::People(change) => needed_for_people(change),
         Op::Library(change) => dispatch::level(change),
-        Op::Playlists(change) => needed_for_playlists(change),
-        Op::Speakers(change) => needed_for_speakers(change),
-        Op::Plays(change) => needed_for_plays(change),
+        Op::Playlists(change) => playlists::level(change),
+        Op::Speakers(change) => speakers::level(change),
+        Op::Plays(change) => plays::level(change),
         Op::EndOutage(_) => FeatureLevel::RESUME,
         Op::ClockEpoch(epoch) if epoch.stopped_at.is_some() => FeatureLevel::RESUME,
         Op::SetMachine(_) => FeatureLevel::HOUSEHOLD,
@@ -94,78 +94,6 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
     }
     let has_fields = *expires_unix != 0 || !idle_guests.is_empty();
     if has_fields { by_kind.max(FeatureLevel::GUESTS) } else { by_kind }
-}
-
-fn needed_for_playlists(change: &log::PlaylistChange) -> FeatureLevel {
-    use log::playlist_change::Kind;
-    match &change.kind {
-        None
-        | Some(
-            Kind::Create(_)
-            | Kind::Configure(_)
-            | Kind::SavePlayQueue(_)
-            | Kind::Delete(_)
-            | Kind::Add(_)
-            | Kind::Remove(_)
-            | Kind::Move(_)
-            | Kind::Like(_)
-            | Kind::Mirror(_),
-        ) => FeatureLevel::LIBRARY,
-        Some(Kind::Rate(_) | Kind::ImportRatings(_)) => FeatureLevel::HOUSEHOLD,
-        Some(Kind::Social(social)) => needed_for_social(social),
-        Some(Kind::SaveSmart(_)) => FeatureLevel::COLLECTION,
-        Some(Kind::Restore(_) | Kind::Erase(_)) => FeatureLevel::TRASH,
-    }
-}
-
-fn needed_for_social(change: &log::SocialChange) -> FeatureLevel {
-    use log::social_change::Kind;
-    match change.kind {
-        None | Some(Kind::MarkRead(_) | Kind::Invite(_) | Kind::Answer(_) | Kind::Restrict(_)) => {
-            FeatureLevel::DAILY
-        }
-    }
-}
-
-fn needed_for_speakers(change: &log::SpeakersChange) -> FeatureLevel {
-    use log::speakers_change::Kind;
-    let by_kind = match &change.kind {
-        Some(Kind::Share(_) | Kind::SetSleep(_) | Kind::EndSleep(_)) => FeatureLevel::HOUSE,
-        Some(Kind::Attach(attach)) if attach.is_house => FeatureLevel::HOUSE,
-        Some(Kind::Send(send)) if House::is_id(&send.speaker) => FeatureLevel::HOUSE,
-        Some(Kind::Adjust(adjust)) if House::is_id(&adjust.speaker) => FeatureLevel::HOUSE,
-        None
-        | Some(
-            Kind::OpenRoom(_)
-            | Kind::Attach(_)
-            | Kind::Detach(_)
-            | Kind::Send(_)
-            | Kind::Take(_)
-            | Kind::Adjust(_)
-            | Kind::SetCap(_)
-            | Kind::Drop(_)
-            | Kind::Rewind(_),
-        ) => FeatureLevel::LIBRARY,
-    };
-    if change.is_bridged { by_kind.max(FeatureLevel::CONTROLS) } else { by_kind }
-}
-
-fn needed_for_plays(change: &log::PlaysChange) -> FeatureLevel {
-    use log::plays_change::Kind;
-    if change.caller.as_ref().is_some_and(|caller| !caller.borrower.is_empty()) {
-        return FeatureLevel::HOUSE;
-    }
-    match change.kind {
-        None
-        | Some(
-            Kind::Record(_)
-            | Kind::Privacy(_)
-            | Kind::Fold(_)
-            | Kind::Describe(_)
-            | Kind::Report(_)
-            | Kind::SetLease(_),
-        ) => FeatureLevel::LIBRARY,
-    }
 }
 
 fn is_estimated(register: &log::RegisterTrack) -> bool {

@@ -3,20 +3,40 @@
 mod access;
 mod albums;
 mod copies;
+mod limits;
 mod retags;
 mod sources;
 mod uploads;
 
-use super::answers::key_of;
-use super::features::Proposal;
-use super::{Applied, Shard};
+use super::Core;
+use super::answers::{Answer, IntoAnswer as _, Proposal, key_of};
+use super::features::deferred::DeferredTracks;
+use super::features::evenings::Evenings;
+use super::features::guest_access::GuestAccess;
+use super::features::orders::RoomOrders;
+use super::features::{Features, View};
+use super::rooms::RoomEditor;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::level::FeatureLevel;
 use crate::library::{ITEMS_MAX, Item, ItemId, Library};
+use crate::playlists::Playlists;
+use crate::plays::Plays;
+use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
+
+/// The catalog while it changes, with the features that refer to its items and sources.
+pub(super) struct Catalog<'a> {
+    core: &'a mut Core,
+    orders: &'a mut RoomOrders,
+    evenings: &'a mut Evenings,
+    guest_access: &'a mut GuestAccess,
+    playlists: &'a mut Playlists,
+    deferred: &'a mut DeferredTracks,
+    plays: &'a Plays,
+}
 
 /// A change of the library itself.
 #[derive(Clone, Copy)]
@@ -63,36 +83,58 @@ impl Change<'_> {
             },
         }
     }
+}
 
-    pub fn apply(self, shard: &mut Shard, proposal: Proposal<'_>) -> Applied {
-        let times = proposal.times;
-        proposal.answer_once(shard, |shard, sender, applied| match self {
-            Self::SetSource(set) => shard.set_source(set),
-            Self::Folder(change) => shard.change_folder(change, sender, times, applied),
-            Self::IndexFiles(batch) => {
+impl<'a> Catalog<'a> {
+    pub fn new(core: &'a mut Core, features: &'a mut Features) -> Self {
+        let Features { orders, evenings, guest_access, playlists, deferred, plays, .. } = features;
+        Self { core, orders, evenings, guest_access, playlists, deferred, plays }
+    }
+
+    pub fn apply(
+        &mut self,
+        change: Change<'_>,
+        proposal: Proposal<'_>,
+    ) -> Result<Answer, Rejection> {
+        let Proposal { sender, times, applied, .. } = proposal;
+        Ok(match change {
+            Change::SetSource(set) => self.set_source(set)?.into_answer(),
+            Change::Folder(change) => self.change_folder(change, sender, times, applied)?,
+            Change::IndexFiles(batch) => {
                 let items = batch.files.iter().map(|file| ItemId(file.item));
-                shard.with_retags(items, times, applied, |shard| shard.index_files(batch))
+                self.with_retags(items, times, applied, |it| it.index_files(batch))?.into_answer()
             }
-            Self::Configure(configure) => shard.configure_library(configure, sender),
-            Self::RegroupItems(batch) => {
+            Change::Configure(configure) => {
+                self.configure_library(configure, sender)?.into_answer()
+            }
+            Change::RegroupItems(batch) => {
                 let items = batch.items.iter().map(|new| ItemId(new.item));
-                shard.with_retags(items, times, applied, |shard| shard.regroup_items(batch))
+                self.with_retags(items, times, applied, |it| it.regroup_items(batch))?.into_answer()
             }
-            Self::SetCopy(copy) => shard.set_copy(copy, times),
-            Self::EvictCopies(evict) => Ok(shard.evict_copies(evict, times, applied)),
-            Self::KeepUpload(keep) => shard.keep_upload(keep, sender),
-            Self::RemoveItems(remove) => shard.remove_items(remove, sender),
-            Self::Missing => Err(Malformed::Missing("the change").into()),
+            Change::SetCopy(copy) => self.set_copy(copy, times)?.into_answer(),
+            Change::EvictCopies(evict) => self.evict_copies(evict, times, applied).into_answer(),
+            Change::KeepUpload(keep) => self.keep_upload(keep, sender)?.into_answer(),
+            Change::RemoveItems(remove) => self.remove_items(remove, sender)?.into_answer(),
+            Change::Missing => return Err(Malformed::Missing("the change").into()),
         })
+    }
+
+    fn view(&self) -> View<'_> {
+        View {
+            core: self.core,
+            guest_access: self.guest_access,
+            playlists: self.playlists,
+            deferred: self.deferred,
+        }
+    }
+
+    fn room_editor(&mut self) -> RoomEditor<'_> {
+        let Self { core, orders, evenings, guest_access, playlists, deferred, plays } = self;
+        RoomEditor { core, orders, evenings, guest_access, playlists, deferred, plays }
     }
 }
 
-impl Shard {
-    /// The catalog.
-    pub fn library(&self) -> &Library {
-        &self.library
-    }
-
+impl Core {
     pub(super) fn read_library(&mut self, wire: &log::LibrarySnapshot) -> Result<(), Malformed> {
         self.library = Library::from_wire(wire)?;
         for (track, item) in self.library.copies() {
@@ -142,6 +184,11 @@ impl Shard {
         let Some(mut item) = self.library.item(id).map(|item| Item::clone(item)) else { return };
         edit(&mut item);
         self.put_item(item);
+    }
+
+    /// Records that an item's copy is wanted, which keeps it from being evicted or deferred soon.
+    pub(super) fn mark_item_used(&mut self, id: ItemId, aged: SharedTime) {
+        self.edit_item(id, |item| item.used = aged);
     }
 
     fn delete_item(&mut self, id: ItemId) {

@@ -2,13 +2,14 @@
 
 use imbl::{OrdMap, OrdSet, Vector};
 
-use super::{Applied, Outcome, Shard, Times, weight};
+use super::{Applied, Core, Outcome, Shard, Times, weight};
 use crate::author::Author;
 use crate::convert::{Malformed, instant};
 use crate::event::EventKind;
 use crate::ids::RoomCode;
 use crate::limits::CLOSED_ROOMS_MAX;
-use crate::room::Turnover;
+use crate::people::{Kind, People};
+use crate::room::{Room, Turnover};
 use crate::rules::Switch;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
@@ -59,29 +60,10 @@ impl Lifetimes {
 impl Shard {
     /// When a room that can expire was last edited or marked as heard, by [`Shard::aged`].
     pub fn last_used(&self, code: &RoomCode) -> Option<SharedTime> {
-        self.lifetimes
-            .used
-            .get(code)
-            .copied()
-            .filter(|_| !self.is_personal(code) && !self.is_scheduled(code))
-    }
-
-    /// Whether this is the code of a room that was closed or has expired.
-    pub fn is_closed(&self, code: &RoomCode) -> bool {
-        self.lifetimes.closed_index.contains(code)
-    }
-
-    /// A room is personal until its creator is forgotten.
-    pub(super) fn is_personal(&self, code: &RoomCode) -> bool {
-        self.room(code).is_some_and(|room| {
-            room.settings().is_on(Switch::Personal) && room.created_by().id().is_some()
-        })
-    }
-
-    pub(super) fn mark_used(&mut self, code: &RoomCode, times: Times) {
-        if self.has_rules() && self.rooms.contains_key(code) {
-            self.lifetimes.mark_used(code, times.aged);
-        }
+        let used = *self.core.lifetimes.used.get(code)?;
+        let can_expire =
+            !self.core.is_personal(code) && !self.features.schedules.is_scheduled(code);
+        can_expire.then_some(used)
     }
 
     pub(super) fn mark_heard(
@@ -89,7 +71,7 @@ impl Shard {
         mark: &log::MarkHeard,
         times: Times,
     ) -> Result<Applied, Malformed> {
-        self.mark_used(&RoomCode::parse(&mark.room)?, times);
+        self.core.mark_used(&RoomCode::parse(&mark.room)?, times);
         Ok(Applied::only(Outcome::Nothing))
     }
 
@@ -110,7 +92,43 @@ impl Shard {
         Ok(applied)
     }
 
-    /// Frees all that a closed room held, and ends its invites.
+    /// Runs when the level reaches [`FeatureLevel::HOUSEHOLD`](crate::level::FeatureLevel::HOUSEHOLD).
+    pub(super) fn begin_household_rules(&mut self, times: Times, applied: &mut Applied) {
+        for (code, room) in self.core.rooms.clone() {
+            self.features.guest_access.record_members(&self.core, &room, times);
+            // Earlier levels gave such a room to the operators, and one of them may be using it.
+            if room.owner().is_none() && !is_used_by_operator(&self.core.people, &room) {
+                applied.events.extend(self.close_if_abandoned(&code, times.without_lead()));
+            }
+        }
+
+        self.room_editor().with_guest_access(|guest_access, cx| {
+            guest_access.settle_guest_access(cx, true, times, applied);
+        });
+    }
+}
+
+impl Core {
+    /// Whether this is the code of a room that was closed or has expired.
+    pub(super) fn is_closed(&self, code: &RoomCode) -> bool {
+        self.lifetimes.closed_index.contains(code)
+    }
+
+    /// A room is personal until its creator is forgotten.
+    pub(super) fn is_personal(&self, code: &RoomCode) -> bool {
+        self.room(code).is_some_and(|room| {
+            room.settings().is_on(Switch::Personal) && room.created_by().id().is_some()
+        })
+    }
+
+    pub(super) fn mark_used(&mut self, code: &RoomCode, times: Times) {
+        if self.has_rules() && self.rooms.contains_key(code) {
+            self.lifetimes.mark_used(code, times.aged);
+        }
+    }
+
+    /// Frees all that a closed room held, and ends its invites. The features learn of it from
+    /// [`Shard::follow_closing`].
     pub(super) fn remove_room(&mut self, code: &RoomCode, aged: SharedTime) {
         let Some(room) = self.rooms.remove(code) else { return };
         self.held -= weight::of(&room);
@@ -120,10 +138,17 @@ impl Shard {
             aged,
         );
         self.holdings.remove_room(&room);
-        self.remove_room_from_features(code);
+
         self.lifetimes.close(code);
         for invite in self.people.invites_to(code) {
             self.people.end_invite(invite, aged);
         }
     }
+}
+
+fn is_used_by_operator(people: &People, room: &Room) -> bool {
+    let mut operators = people.iter().filter(|person| person.kind == Kind::Operator);
+    operators.any(|operator| {
+        room.mentions(&operator.author) && room.banned().all(|it| *it != operator.author)
+    })
 }

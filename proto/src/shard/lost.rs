@@ -3,7 +3,7 @@
 //! A lost track stays in the state, because entries refer to it. No room queues it again, and a new node may vote without it.
 //! Registering the same bytes again clears the mark.
 
-use super::{Applied, Outcome, Shard, Times, derived};
+use super::{Applied, Core, Outcome, Shard, Times, derived};
 use crate::author::Author;
 use crate::convert::Malformed;
 use crate::event::EventKind;
@@ -19,14 +19,14 @@ impl Shard {
         times: Times,
     ) -> Result<Applied, Malformed> {
         let id = TrackId::from_wire(&mark.track)?;
-        if !self.tracks.contains_key(&id) || self.lost.insert(id).is_some() {
+        if !self.core.tracks.contains_key(&id) || self.core.lost.insert(id).is_some() {
             return Ok(Applied::only(Outcome::Nothing));
         }
         let mut applied = Applied::only(Outcome::Lost);
         // This operation keeps the rule of its level: a track that it frees counts as unused from the stamp, not from the aged
         // stamp.
         let times = Times { aged: times.stamp, ..times };
-        for (code, room) in &self.rooms.clone() {
+        for (code, room) in &self.core.rooms.clone() {
             let remove =
                 |entry| self.append(code, EventKind::Removed { entry }, &Author::default(), times);
             let events: Vec<_> =
@@ -38,24 +38,26 @@ impl Shard {
         Ok(applied)
     }
 
-    /// Whether a track is marked as lost.
-    pub fn is_lost(&self, id: &TrackId) -> bool {
-        self.lost.contains(id)
-    }
-
     /// The tracks that are marked as lost, by id.
     pub fn lost(&self) -> impl Iterator<Item = TrackId> {
-        self.lost.iter().copied()
+        self.core.lost.iter().copied()
     }
 
     /// The blobs that every voter eventually holds: all tracks that are not lost, and their derived blobs. There may be
     /// duplicates.
     pub fn needed(&self) -> impl Iterator<Item = ContentHash> {
-        let kept = self.tracks.iter().filter(|(id, _)| !self.is_lost(id));
+        let kept = self.core.tracks.iter().filter(|(id, _)| !self.is_lost(id));
         kept.flat_map(|(id, track)| {
             let made = track.derived.iter().filter_map(derived::read).map(|(hash, _)| hash);
             std::iter::once((*id).into()).chain(made)
         })
+    }
+}
+
+impl Core {
+    /// Whether a track is marked as lost.
+    pub(super) fn is_lost(&self, id: &TrackId) -> bool {
+        self.lost.contains(id)
     }
 }
 

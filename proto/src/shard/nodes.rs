@@ -53,9 +53,9 @@ impl Shard {
         let known = [limits::PLACE_MAX, place, holder];
         let least =
             known.into_iter().fold(self.next_node, |next, id| next.max(id.saturating_add(1)));
-        let node = if self.level >= FeatureLevel::LIBRARY {
+        let node = if self.core.level >= FeatureLevel::LIBRARY {
             place::id_for_role(place, least, is_edge)
-        } else if self.level >= FeatureLevel::PLACED {
+        } else if self.core.level >= FeatureLevel::PLACED {
             place::id_for(place, least)
         } else {
             least

@@ -18,7 +18,7 @@ impl Shard {
         let user = session_user(&open.person, &open.user)?;
         let origin = Origin::optional(&open.origin)?;
         self.sessions.expire(aged, Some(id));
-        if self.level < FeatureLevel::GUARDED {
+        if self.core.level < FeatureLevel::GUARDED {
             self.sessions.open_unguarded(id, &open.user, aged);
             return Ok(Applied::only(Outcome::SessionOpened { existed: None }));
         }

@@ -5,11 +5,12 @@ use super::{Applied, Outcome, Shard, Times, VACANT, weight};
 use crate::author::Author;
 use crate::command::{Rejection, RoomCommand};
 use crate::convert::Malformed;
+use crate::denial::Denial;
 use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode};
 use crate::level::FeatureLevel;
 use crate::people::{
-    Change, Context, Denial, IdentityRequest, Kind, NameChange, People, Person, Purpose, Request,
+    Change, Context, IdentityRequest, Kind, NameChange, People, Person, Purpose, Request,
 };
 use crate::rules::{Access, MemberChange, Role};
 use crate::settings::Cap;
@@ -19,32 +20,29 @@ use crate::wire::log::v1 as log;
 impl Shard {
     /// Accounts, guests, devices and invites.
     pub fn people(&self) -> &People {
-        &self.people
-    }
-
-    pub(super) fn is_guest(&self, id: PersonId) -> bool {
-        self.people.get(id).is_some_and(|person| person.kind == Kind::Guest)
+        &self.core.people
     }
 
     /// The key that a node signs tokens with. A node that was replaced has none: its disk may be in other hands.
     pub fn key_of(&self, node: u64) -> Option<PublicKey> {
-        self.people.key(node).filter(|_| !self.is_superseded(node))
+        self.core.people.key(node).filter(|_| !self.is_superseded(node))
     }
 
     /// Checks whether a request would succeed if it were applied now. Changes nothing.
     pub fn try_out(&self, request: Request) -> Result<(), Denial> {
         self.check_references(&request)?;
-        let now = self.aged(self.last_stamp);
-        let level = self.level;
-        self.people
+        let now = self.aged(self.core.last_stamp);
+        let level = self.core.level;
+        self.core
+            .people
             .clone()
             .apply(
                 request,
                 Context {
                     now,
                     level,
-                    rooms: &self.rooms,
-                    settings: &self.settings,
+                    rooms: &self.core.rooms,
+                    settings: &self.core.settings,
                     expires_unix: 0,
                 },
             )
@@ -56,18 +54,18 @@ impl Shard {
     /// Unlike `apply`, this refuses an invite after its wall-clock end, and a guest who was away for too long. It accepts a guest
     /// for whom the leader may make space.
     pub fn check_proposal(mut self, request: Request, now_unix: i64) -> Result<(), Denial> {
-        if self.people.is_for_lapsed_guest(&request.change, now_unix) {
+        if self.core.people.is_for_lapsed_guest(&request.change, now_unix) {
             // After `LoggedOut`, a client would delete its login and its downloads.
             return Err(Denial::InviteVoid);
         }
         if let Some(invite) = request.change.used_invite()
-            && !self.is_invite_open(invite, self.last_stamp, now_unix)
+            && !self.is_invite_open(invite, self.core.last_stamp, now_unix)
         {
             // End the invite rather than refuse the request, so that the retry of a request that came in time still succeeds.
-            self.people.end_invite(invite, self.aged(self.last_stamp));
+            self.core.people.end_invite(invite, self.aged(self.core.last_stamp));
         }
         match self.try_out(request) {
-            Err(full) if full.is_for_lack_of_space() && self.level >= FeatureLevel::GUESTS => {
+            Err(full) if full.is_for_lack_of_space() && self.core.level >= FeatureLevel::GUESTS => {
                 Ok(())
             }
             tried => tried,
@@ -76,9 +74,9 @@ impl Shard {
 
     /// Whether an invite can be used, by both shared time and the wall clock.
     pub fn is_invite_open(&self, id: InviteId, now: SharedTime, now_unix: i64) -> bool {
-        let aged = self.aged(now.max(self.last_stamp));
-        self.people.invite(id).is_some_and(|invite| invite.is_open(aged))
-            && self.people.invite_expires_unix(id).is_none_or(|end| now_unix < end)
+        let aged = self.aged(now.max(self.core.last_stamp));
+        self.core.people.invite(id).is_some_and(|invite| invite.is_open(aged))
+            && self.core.people.invite_expires_unix(id).is_none_or(|end| now_unix < end)
     }
 
     /// Whether a command was already applied or refused, so that the log would only repeat its reply.
@@ -93,7 +91,7 @@ impl Shard {
         request: &RoomCommand,
         device: Option<DeviceId>,
     ) -> (Admission, Option<&Person>) {
-        let sender = device.and_then(|device| self.people.of_device(device));
+        let sender = device.and_then(|device| self.core.people.of_device(device));
         let owner = self.sessions.user(&request.session).and_then(Author::id);
         if owner != sender.map(|sender| sender.id) || device.is_some() && sender.is_none() {
             return (Admission::Refused(Rejection::SessionExpired), None);
@@ -124,15 +122,15 @@ impl Shard {
         let mut applied = self.apply_request(request.clone(), change.expires_unix, times);
         if applied.outcome == Outcome::People(Ok(())) {
             if let (Some(hosting), Change::Invite { id, .. }) = (hosting, &request.change) {
-                self.people.record_invite_of(
+                self.core.people.record_invite_of(
                     hosting.node,
                     *id,
                     PersonId::from_wire(&hosting.host).ok(),
                 );
             }
-            self.people.record_registration(&request.change);
+            self.core.people.record_registration(&request.change);
             if change.now_unix != 0 {
-                self.people.record_date(&request.change, times.aged, change.now_unix);
+                self.core.people.record_date(&request.change, times.aged, change.now_unix);
             }
         }
         events.append(&mut applied.events);
@@ -145,16 +143,16 @@ impl Shard {
     /// Among others: `NeedsInvite` for an unknown identity, `NameTaken` for linking one that another account has, and
     /// `WrongPassword` for a locked account, or for unlinking an account that has no password.
     pub fn check_identity(&self, request: &IdentityRequest) -> Result<(), Denial> {
-        self.people.plan_identity(request)?.map_or(Ok(()), |login| self.try_out(login))
+        self.core.people.plan_identity(request)?.map_or(Ok(()), |login| self.try_out(login))
     }
 
     fn change_identity(&mut self, request: IdentityRequest, times: Times) -> Applied {
-        let applied = match self.people.plan_identity(&request) {
+        let applied = match self.core.people.plan_identity(&request) {
             Ok(Some(login)) => self.apply_request(login, 0, times),
             checked => Applied::only(Outcome::People(checked.map(drop))),
         };
         if applied.outcome == Outcome::People(Ok(())) {
-            self.people.record_identity(request);
+            self.core.people.record_identity(request);
         }
         applied
     }
@@ -170,36 +168,39 @@ impl Shard {
         }
         let context = Context {
             now: times.aged,
-            level: self.level,
-            rooms: &self.rooms,
-            settings: &self.settings,
+            level: self.core.level,
+            rooms: &self.core.rooms,
+            settings: &self.core.settings,
             expires_unix,
         };
         // The repeat of a registration must not undo a withdrawal.
-        let is_new = |device| self.people.of_device(device).is_none_or(|it| it.kind == Kind::Guest);
+        let is_new =
+            |device| self.core.people.of_device(device).is_none_or(|it| it.kind == Kind::Guest);
         let invited = match &request.change {
             Change::Register { invite: Some(invite), device, .. } if is_new(device.id) => {
                 Some((*invite, device.id))
             }
             _ => None,
         };
-        let (changed, effects) = self.people.apply(request, context);
+        let (changed, effects) = self.core.people.apply(request, context);
         if let Some((invite, device)) = invited.filter(|_| changed.is_ok()) {
-            self.share_with_invited(invite, device);
+            self.features.speakers.share_with_invited(&self.core, invite, device);
         }
-        effects.reset.into_iter().for_each(|person| self.end_invitations_of(person));
+        if let Some(person) = effects.reset {
+            self.features.playlists.end_invitations_of(&self.core, person);
+        }
         let times = times.without_lead();
         let mut events: Vec<_> =
             effects.names.into_iter().flat_map(|name| self.change_name(name, times)).collect();
         if let Some((code, person, role)) = effects.joined {
-            if self.level >= FeatureLevel::GUESTS {
-                self.mark_used(&code, times);
+            if self.core.level >= FeatureLevel::GUESTS {
+                self.core.mark_used(&code, times);
             }
             // The same request may have found the owner idle, and made this person the heir.
             if self.room(&code).is_some_and(|room| room.owner() != Some(&person)) {
                 events.push((
                     code.clone(),
-                    vec![self.give_role(&code, &person, role, &person, times)],
+                    vec![self.room_editor().give_role(&code, &person, role, &person, times)],
                 ));
             }
         }
@@ -212,17 +213,19 @@ impl Shard {
                 Err(if self.is_closed(code) { Denial::RoomClosed } else { Denial::RoomUnknown })
             }
             Change::Enter { .. } | Change::Accept(_)
-                if self.has_rules() && self.refusal_to_grow(weight::ENTRY_BYTES).is_some() =>
+                if self.core.has_rules()
+                    && self.core.refusal_to_grow(weight::ENTRY_BYTES).is_some() =>
             {
-                Err(Denial::at_cap(Cap::StateMib, self.settings.cap(Cap::StateMib)))
+                Err(Denial::at_cap(Cap::StateMib, self.core.settings.cap(Cap::StateMib)))
             }
             Change::Uploaded(id) => {
                 let bytes = self.track(id).ok_or(Denial::TrackGone)?.bytes;
                 let sender = self
+                    .core
                     .people
                     .person_of(request.actor)
                     .filter(|sender| !sender.uploads.contains(id));
-                sender.map_or(Ok(()), |sender| self.expect_upload_within_quota(sender, bytes))
+                sender.map_or(Ok(()), |sender| self.core.expect_upload_within_quota(sender, bytes))
             }
             _ => Ok(()),
         }
@@ -237,8 +240,8 @@ impl Shard {
         let cluster = Author::default();
         for code in codes {
             // Listening to a personal room is not recorded, so its idle time starts when it can expire.
-            if self.level >= FeatureLevel::GUESTS && self.is_personal(&code) {
-                self.mark_used(&code, times);
+            if self.core.level >= FeatureLevel::GUESTS && self.core.is_personal(&code) {
+                self.core.mark_used(&code, times);
             }
             let owned =
                 self.room(&code).filter(|room| now.is_forgotten() && room.owner() == Some(&was));
@@ -246,27 +249,22 @@ impl Shard {
             let heir = owned.and_then(|room| room.successor().cloned());
             let kind = EventKind::AuthorChanged { was: was.clone(), now: now.clone() };
             let mut events = vec![self.append(&code, kind, &cluster, times)];
-            events.extend(
-                heir.map(|heir| self.give_role(&code, &heir, Role::Owner, &cluster, times)),
-            );
+            events.extend(heir.map(|heir| {
+                self.room_editor().give_role(&code, &heir, Role::Owner, &cluster, times)
+            }));
             by_room.push((code.clone(), events));
-            if was_owner && self.has_household_rules() {
+            if was_owner && self.core.has_household_rules() {
                 by_room.extend(self.close_if_abandoned(&code, times));
             }
         }
-        // Before the library, because episodes are found by their uploader.
+
         self.rename_or_forget_in_features(&was, &now);
         if now.is_forgotten() {
-            self.forget_in_library(&was);
-            if let Some(person) = was.id() {
-                by_room.extend(self.forget_in_house(person, times));
-            }
-            self.forget_listening(&was);
-            self.forget_in_playlists(&was);
+            by_room.extend(self.forget_in_library_and_rooms(&was, times));
         }
         match was.id() {
             None => self.sessions.close_all_of(&was),
-            Some(id) if now.is_forgotten() => self.holdings.forget(id),
+            Some(id) if now.is_forgotten() => self.core.holdings.forget(id),
             Some(_) => {}
         }
         by_room
@@ -287,10 +285,10 @@ impl Shard {
 
     /// If this node was removed, ends what `jam host --join` gave it, including its host's role as a DJ.
     pub(super) fn end_rights_of_node(&mut self, node: u64, times: Times, applied: &mut Applied) {
-        if !self.has_household_rules() || node == 0 || self.replacement(node) != Some(VACANT) {
+        if !self.core.has_household_rules() || node == 0 || self.replacement(node) != Some(VACANT) {
             return;
         }
-        let locked = self.people.end_rights_of(node, times.aged);
+        let locked = self.core.people.end_rights_of(node, times.aged);
         self.end_roles_of(&locked, times, applied);
     }
 
@@ -302,8 +300,10 @@ impl Shard {
         applied: &mut Applied,
     ) {
         for &id in locked {
-            self.end_invitations_of(id);
-            let Some(Person { author, rooms, .. }) = self.people.get(id).cloned() else { continue };
+            self.features.playlists.end_invitations_of(&self.core, id);
+            let Some(Person { author, rooms, .. }) = self.core.people.get(id).cloned() else {
+                continue;
+            };
             for (code, _) in rooms.into_iter().filter(|(_, came)| came.role == Role::Dj) {
                 if self.room(&code).is_some_and(|room| room.member_role(&author) == Some(Role::Dj))
                 {
@@ -316,7 +316,7 @@ impl Shard {
                 }
             }
         }
-        self.settle_all_picks(applied, times);
+        self.room_editor().settle_picks(applied, times);
     }
 
     /// The rooms that mention a person. It searches all queues only if the rooms that mention them elsewhere do not account for
@@ -326,7 +326,7 @@ impl Shard {
             let named: Vec<_> =
                 self.rooms().filter(|(_, room)| room.mentions_outside_queue(person)).collect();
             let entries: usize = named.iter().map(|(_, room)| room.added_by(person).count()).sum();
-            if entries == self.holdings.entries_of(id) {
+            if entries == self.core.holdings.entries_of(id) {
                 return named.into_iter().map(|(code, _)| code.clone()).collect();
             }
         }
@@ -339,10 +339,10 @@ impl Shard {
     /// When the level reaches [`FeatureLevel::RULES`], each room's guests become members with the roles of their invites.
     pub(super) fn make_guests_members(&mut self, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
         let mut by_room = Vec::new();
-        for guest in self.people.clone().iter() {
+        for guest in self.core.people.clone().iter() {
             for (code, came) in &guest.rooms {
                 if self.room(code).is_some() {
-                    let event = self.give_role(
+                    let event = self.room_editor().give_role(
                         code,
                         &guest.author,
                         came.role,
@@ -354,25 +354,5 @@ impl Shard {
             }
         }
         by_room
-    }
-
-    /// The invite that a ban of this person ends. They could use it to come back as a new guest.
-    pub fn invite_ended_by_ban(&self, person: &Author, code: &RoomCode) -> Option<InviteId> {
-        let person = self.people.get(person.id()?)?;
-        let is_ended = person.kind == Kind::Guest || self.level >= FeatureLevel::GUESTS;
-        person.rooms.get(code).filter(|_| is_ended).map(|came| came.invite)
-    }
-
-    pub(super) fn give_role(
-        &mut self,
-        code: &RoomCode,
-        person: &Author,
-        role: Role,
-        by: &Author,
-        times: Times,
-    ) -> Event {
-        let kind =
-            EventKind::MemberChanged { person: person.clone(), change: MemberChange::Role(role) };
-        self.append(code, kind, by, times)
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
-use super::Shard;
+use super::Core;
 use super::uses::count_down;
 use crate::author::Author;
 use crate::denial::Denial;
@@ -64,7 +64,7 @@ impl Holdings {
     }
 }
 
-impl Shard {
+impl Core {
     /// Checks that what an event adds fits into the user's quota.
     pub(super) fn expect_within_quota(
         &self,

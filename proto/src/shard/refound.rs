@@ -1,7 +1,8 @@
 //! The state with which a new cluster starts from the backup of another one.
 
-use super::{Shard, levels};
+use super::{Applied, Outcome, Shard, levels};
 use crate::convert::Malformed;
+use crate::ids::PersonId;
 use crate::level::FeatureLevel;
 use crate::people::{Actor, Kind};
 use crate::wire::log::v1 as log;
@@ -64,21 +65,72 @@ impl Shard {
         if self.has_requests_of_guests() {
             self.apply_own(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::RESUME.0 }));
         }
-        for guest in self.people.clone().iter().filter(|person| person.kind == Kind::Guest) {
+        for guest in self.core.people.clone().iter().filter(|person| person.kind == Kind::Guest) {
             let forget = Actor::Admin.asks(log::people_change::Kind::Forget(guest.id.to_wire()));
             self.apply_own(Op::People(Box::new(forget)));
         }
     }
 
     fn has_requests_of_guests(&self) -> bool {
-        let orders = self.features.orders.current.iter().chain(self.features.orders.cleared.iter());
-        let mut requests = orders.flat_map(|(_, order)| &order.requests);
-        requests.any(|row| row.by.id().is_some_and(|id| self.is_guest(id)))
+        let orders = self.features.orders.current_and_cleared();
+        let mut requests = orders.flat_map(|order| &order.requests);
+        requests.any(|row| row.by.id().is_some_and(|id| self.core.is_guest(id)))
     }
 
-    pub(super) fn apply_own(&mut self, op: Op) {
+    fn apply_own(&mut self, op: Op) {
         let level = levels::needed(&op).0;
         self.apply(self.epoch.term, &log::LogEntry { op: Some(op), level, ..Default::default() });
+    }
+
+    /// Names who recovers or restores this state, so that [`Self::refounded`] leaves them their rights. Otherwise that is whoever
+    /// did so the last time. Returns whether the state has changed.
+    #[doc(hidden)]
+    pub fn set_founders(&mut self, founders: &[PersonId]) -> bool {
+        self.core.people.set_founders(founders)
+    }
+
+    /// The new cluster has none of the old machines.
+    ///
+    /// Does what the removal of every machine but the founder would do: it locks their accounts, with all devices and app
+    /// passwords, and ends their links, invitations and DJ roles.
+    fn lock_machine_accounts(&mut self) {
+        let locked = self.core.people.end_rights_of_joined(self.aged(self.core.last_stamp));
+        if locked.is_empty() {
+            return;
+        }
+        // Below this level, their requests and lists would go with their roles.
+        if self.has_songs_of(&locked) {
+            self.apply_own(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::RESUME.0 }));
+        }
+        let times = self.stamp(self.epoch.term, &log::LogEntry::default());
+        self.end_roles_of(&locked, times, &mut Applied::only(Outcome::Nothing));
+    }
+
+    fn has_songs_of(&self, people: &[PersonId]) -> bool {
+        self.features.orders.current_and_cleared().any(|order| {
+            let requests = order.requests.iter().map(|row| &row.by);
+            let mut authors = requests.chain(order.list().map(|list| &list.by));
+            authors.any(|author| author.id().is_some_and(|id| people.contains(&id)))
+        })
+    }
+
+    /// This state for a backup, which holds no live sound and so no address of a station that plays.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_live_sound(mut self) -> Self {
+        self.end_all_live();
+        self
+    }
+
+    /// Ends all live sound, because its senders and its stations are those of another cluster.
+    fn end_all_live(&mut self) {
+        for code in self.features.live.codes() {
+            let kind = Some(log::change_live::Kind::SenderGone(true));
+            let change = log::ChangeLive { room: code.to_string(), stream: 0, kind };
+            let kind = Some(log::library_change::Kind::ChangeLive(change));
+            self.apply_own(Op::Library(Box::new(log::LibraryChange { caller: None, kind })));
+            self.features.live.forget_failure(&self.core, &code);
+        }
     }
 }
 

@@ -4,9 +4,12 @@
 
 use std::borrow::Cow;
 
-use super::Shard;
-use crate::author::Author;
+use super::Core;
+use super::features::orders::RoomOrders;
+use super::features::{Act, View};
+use crate::author::{Author, FORGOTTEN_NAME, User};
 use crate::command::{Command, Rejection};
+use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode, TrackId};
 use crate::level::FeatureLevel;
@@ -15,19 +18,20 @@ use crate::room::{self, Room};
 use crate::rules::{Access, Role, Switch};
 use crate::time::SharedTime;
 
-impl Shard {
+impl View<'_> {
     /// Whether a user may send a command that would take effect at `at`. `person` is their record, or `None` if they are
     /// unverified.
-    pub fn may(
-        &self,
+    pub(super) fn may(
+        self,
+        orders: &RoomOrders,
         person: Option<&Person>,
         user: &Author,
         code: &RoomCode,
         command: &Command,
         at: SharedTime,
     ) -> Result<(), Denial> {
-        let room = self.room(code).map(AsRef::as_ref);
-        if !self.has_rules() {
+        let room = self.core.room(code).map(AsRef::as_ref);
+        if !self.core.has_rules() {
             let is_allowed = person.is_none_or(|person| person.invite_allows(command, room));
             return if is_allowed { Ok(()) } else { Err(Denial::NotInInvite) };
         }
@@ -36,16 +40,17 @@ impl Shard {
             (Command::Create { .. }, ..) | (Command::Close, Some(Kind::Operator), Some(_)) => {
                 Ok(())
             }
-            (_, _, None) => self.may_enter(user.id(), code),
+            (_, _, None) => self.core.may_enter(user.id(), code),
             (_, _, Some(room)) => {
                 let role = person.map_or_else(|| room.role_of(user), |it| it.role_in(room))?;
                 let mut settings = *room.settings();
                 // With an order, the limit counts requests rather than queue entries.
-                settings.waiting.take_if(|_| self.stored_order(code).is_some());
+                settings.waiting.take_if(|_| orders.stored_order(code).is_some());
                 let at = at.max(room.last_effective());
-                room::may(user, role, &settings, &*self.with_name(code, command)?, room, at)?;
-                if let (Command::Enqueue { .. }, Some(_)) = (command, self.stored_order(code)) {
-                    let waiting = || self.order_at(code, at).map_or(0, |it| it.waiting_of(user));
+                room::may(user, role, &settings, &*self.core.with_name(code, command)?, room, at)?;
+                if let (Command::Enqueue { .. }, Some(_)) = (command, orders.stored_order(code)) {
+                    let waiting =
+                        || orders.order_at(self, code, at).map_or(0, |it| it.waiting_of(user));
                     room.settings().may_add(role, waiting)?;
                 }
                 Ok(())
@@ -53,8 +58,69 @@ impl Shard {
         }
     }
 
+    /// Whether a person may fetch a track, and queue it by its hash: they uploaded it, or it is in the queue or the history of a
+    /// room that they may enter, or they have an account and may use it in the library.
+    pub(super) fn may_hear(self, person: PersonId, track: &TrackId) -> bool {
+        let Some(person) = self.core.people.get(person) else { return false };
+        let may_enter = |code| self.core.may_enter(Some(person.id), code).is_ok();
+        let is_in_library = || {
+            let viewer = self.viewer(Some(person.id), false, None);
+            self.core.library.items_of(*track).any(|item| self.may_use(&viewer, item))
+        };
+        person.uploads.contains(track)
+            || person
+                .rooms
+                .keys()
+                .filter(|code| self.guest_access.shows_track(self.core, person.id, code, *track))
+                .any(may_enter)
+            || person.kind != Kind::Guest
+                && (self.core.uses.rooms_with(*track).any(may_enter) || is_in_library())
+    }
+
+    /// Whether a person may queue a track by its hash: they may hear it, or they could queue it in
+    /// this room as a song of the library. A guest hears such a song only once it is queued.
+    pub(super) fn may_queue(self, person: PersonId, code: &RoomCode, track: &TrackId) -> bool {
+        let is_offered = || {
+            let viewer = self.viewer(Some(person), false, Some(code));
+            self.core.library.items_of(*track).any(|item| self.may_use(&viewer, item))
+        };
+        self.may_hear(person, track) || self.core.level >= FeatureLevel::ALARMS && is_offered()
+    }
+
+    /// Checks a room's limit on waiting songs as if a user had `reserved` more of them. Returns
+    /// whether that limit applies to them.
+    pub(super) fn check_waiting(
+        self,
+        orders: &RoomOrders,
+        user: &Author,
+        code: &RoomCode,
+        reserved: usize,
+        at: SharedTime,
+    ) -> Result<bool, Denial> {
+        let room = self.core.room(code).ok_or(Denial::RoomUnknown)?;
+        let waiting =
+            || reserved + orders.order_at(self, code, at).map_or(0, |it| it.waiting_of(user));
+        let left = room.settings().may_add(self.core.role(user, room)?, waiting)?;
+        Ok(left != usize::MAX)
+    }
+
+    /// Whether a room's rules let a person add a song.
+    pub(super) fn may_add(
+        self,
+        orders: &RoomOrders,
+        next: bool,
+        act: Act<'_>,
+    ) -> Result<(), Denial> {
+        // No rule looks at the track.
+        let command = Command::Enqueue { track: TrackId([0; 32]), next, title: String::new() };
+        let person = act.by.id().and_then(|id| self.core.people.get(id));
+        self.may(orders, person, act.by, act.code, &command, act.times.audible)
+    }
+}
+
+impl Core {
     /// A user's role in a room, or why they may not enter.
-    pub fn role(&self, user: &Author, room: &Room) -> Result<Role, Denial> {
+    pub(super) fn role(&self, user: &Author, room: &Room) -> Result<Role, Denial> {
         match self.person(user.id())? {
             Some(guest) if guest.kind == Kind::Guest && !self.has_rules() => {
                 Ok(guest.rooms.get(room.code()).ok_or(Denial::NotInvited)?.role)
@@ -65,7 +131,11 @@ impl Shard {
     }
 
     /// Whether a person may see and hear a room. Whoever may enter by a code may also learn that no room has it.
-    pub fn may_enter(&self, person: Option<PersonId>, code: &RoomCode) -> Result<(), Denial> {
+    pub(super) fn may_enter(
+        &self,
+        person: Option<PersonId>,
+        code: &RoomCode,
+    ) -> Result<(), Denial> {
         match (self.room(code), self.person(person)?) {
             (Some(room), Some(person)) => self.role(&person.author, room).map(drop),
             (Some(room), None) if room.settings().access == Access::Private => {
@@ -78,7 +148,10 @@ impl Shard {
     }
 
     /// A person's own rooms, and the listed ones that they may enter. Looks at all rooms.
-    pub fn rooms_shown_to(&self, id: Option<PersonId>) -> impl Iterator<Item = (&RoomCode, &Room)> {
+    pub(super) fn rooms_shown_to(
+        &self,
+        id: Option<PersonId>,
+    ) -> impl Iterator<Item = (&RoomCode, &Room)> {
         let person = id.and_then(|id| self.people.get(id));
         let is_own = move |room: &Room| match person {
             Some(person) => {
@@ -93,54 +166,8 @@ impl Shard {
         })
     }
 
-    /// Whether a person may fetch a track, and queue it by its hash: they uploaded it, or it is in the queue or the history of a
-    /// room that they may enter, or they have an account and may use it in the library.
-    pub fn may_hear(&self, person: PersonId, track: &TrackId) -> bool {
-        let Some(person) = self.people.get(person) else { return false };
-        let may_enter = |code| self.may_enter(Some(person.id), code).is_ok();
-        let is_in_library = || {
-            let viewer = self.viewer(Some(person.id), false, None);
-            self.library.items_of(*track).any(|item| self.may_use(&viewer, item))
-        };
-        person.uploads.contains(track)
-            || person
-                .rooms
-                .keys()
-                .filter(|code| self.shows_track(person.id, code, *track))
-                .any(may_enter)
-            || person.kind != Kind::Guest
-                && (self.uses.rooms_with(*track).any(may_enter) || is_in_library())
-    }
-
-    /// Whether a person may queue a track by its hash: they may hear it, or they could queue it in
-    /// this room as a song of the library. A guest hears such a song only once it is queued.
-    #[doc(hidden)]
-    pub fn may_queue(&self, person: PersonId, code: &RoomCode, track: &TrackId) -> bool {
-        let is_offered = || {
-            let viewer = self.viewer(Some(person), false, Some(code));
-            self.library.items_of(*track).any(|item| self.may_use(&viewer, item))
-        };
-        self.may_hear(person, track) || self.level >= FeatureLevel::ALARMS && is_offered()
-    }
-
-    /// Checks a room's limit on waiting songs as if a user had `reserved` more of them. Returns
-    /// whether that limit applies to them.
-    #[doc(hidden)]
-    pub fn check_waiting(
-        &self,
-        user: &Author,
-        code: &RoomCode,
-        reserved: usize,
-        at: SharedTime,
-    ) -> Result<bool, Denial> {
-        let room = self.room(code).ok_or(Denial::RoomUnknown)?;
-        let waiting = || reserved + self.order_at(code, at).map_or(0, |it| it.waiting_of(user));
-        let left = room.settings().may_add(self.role(user, room)?, waiting)?;
-        Ok(left != usize::MAX)
-    }
-
     /// Whether a person may upload one more song of this size.
-    pub fn may_upload(&self, person: PersonId, bytes: u64) -> Result<(), Denial> {
+    pub(super) fn may_upload(&self, person: PersonId, bytes: u64) -> Result<(), Denial> {
         let person = self.people.get(person).ok_or(Denial::LoggedOut)?;
         let adds = |room: &Room| match self.role(&person.author, room) {
             Ok(Role::Guest) => room.settings().is_on(Switch::GuestsAdd),
@@ -184,5 +211,29 @@ impl Shard {
         self.may_enter(by.id(), code)?;
         let room = self.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
         if self.role(by, room)? < needed { Err(Denial::NeedsRole(needed).into()) } else { Ok(()) }
+    }
+
+    pub(super) fn is_guest(&self, id: PersonId) -> bool {
+        self.people.get(id).is_some_and(|person| person.kind == Kind::Guest)
+    }
+
+    /// What a person is called now.
+    pub(super) fn name_of<'a>(&'a self, user: &'a User) -> &'a str {
+        match user {
+            User::Unverified(name) => name,
+            User::Person(id) => self.people.get(*id).map_or(FORGOTTEN_NAME, |it| it.author.name()),
+        }
+    }
+
+    /// The code of a room that exists, and that a person may enter.
+    pub(super) fn entered_room(
+        &self,
+        person: Option<PersonId>,
+        code: &str,
+    ) -> Result<RoomCode, Rejection> {
+        let code = RoomCode::parse(code).map_err(Malformed::from)?;
+        self.may_enter(person, &code)?;
+        self.room(&code).ok_or(Denial::RoomUnknown)?;
+        Ok(code)
     }
 }

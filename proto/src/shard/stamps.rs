@@ -1,6 +1,6 @@
 //! Stamps: the timestamp of each log entry, and the time by which things expire.
 
-use super::Shard;
+use super::{Core, Shard};
 use crate::convert::within_range;
 use crate::level::FeatureLevel;
 use crate::room::Room;
@@ -38,33 +38,33 @@ impl Shard {
     /// From level [`FeatureLevel::GUARDED`] on, a new epoch begins at most [`floor::AHEAD_MAX`] after the last stamp, and most
     /// of that jump does not count towards expiry.
     pub(super) fn stamp(&mut self, term: u64, entry: &log::LogEntry) -> Times {
-        let before = self.last_stamp;
+        let before = self.core.last_stamp;
         let mut proposed = within_range(entry.proposed_stamp);
         let mut begins = false;
         if let Some(Op::ClockEpoch(epoch)) = &entry.op
             && self.accepts_epoch(epoch, term)
         {
             let mut floor = within_range(epoch.floor);
-            begins = self.level >= FeatureLevel::GUARDED && epoch.epoch > self.epoch.epoch;
-            if self.level >= FeatureLevel::GUARDED {
+            begins = self.core.level >= FeatureLevel::GUARDED && epoch.epoch > self.epoch.epoch;
+            if self.core.level >= FeatureLevel::GUARDED {
                 floor = floor::cut(floor, before);
             }
             if begins {
                 proposed = floor::cut(proposed, before);
             }
-            self.last_stamp = before.max(floor);
+            self.core.last_stamp = before.max(floor);
         }
-        let next = SharedTime(self.last_stamp.0.saturating_add(1));
+        let next = SharedTime(self.core.last_stamp.0.saturating_add(1));
         let stamp = proposed.max(next);
         #[cfg(feature = "planted")]
         let stamp = match crate::planted::Bug::BackwardStamp.is_planted() {
-            true if entry.proposed_stamp % 64 == 0 => SharedTime(self.last_stamp.0 - 1),
+            true if entry.proposed_stamp % 64 == 0 => SharedTime(self.core.last_stamp.0 - 1),
             _ => stamp,
         };
         if begins {
-            self.skipped += floor::skipped(before, stamp);
+            self.core.skipped += floor::skipped(before, stamp);
         }
-        self.last_stamp = stamp;
+        self.core.last_stamp = stamp;
         let audible = within_range(entry.proposed_effective).max(stamp);
         Times { stamp, audible, aged: self.aged(stamp), is_scheduled: false }
     }
@@ -73,12 +73,15 @@ impl Shard {
     /// in force, and carry its leader's term. A forged epoch would expire every session and break the clock for good.
     pub(super) fn accepts_epoch(&self, epoch: &log::ClockEpoch, term: u64) -> bool {
         let follows = self.epoch.epoch..=self.epoch.epoch.saturating_add(1);
-        self.level < FeatureLevel::GUARDED || (follows.contains(&epoch.epoch) && epoch.term == term)
+        self.core.level < FeatureLevel::GUARDED
+            || (follows.contains(&epoch.epoch) && epoch.term == term)
     }
+}
 
+impl Core {
     /// The time by which things expire: `time` minus the skipped part of the jumps at the start of epochs. Sessions, unused
     /// tracks and all other grace periods use it, so that a wrong clock does not end them.
-    pub fn aged(&self, time: SharedTime) -> SharedTime {
+    pub(super) fn aged(&self, time: SharedTime) -> SharedTime {
         time - self.skipped
     }
 }

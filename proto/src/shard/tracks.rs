@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use super::features::View;
+use super::features::deferred::DeferredTracks;
 use super::features::lyrics::keeping_lyrics;
-use super::{Applied, Outcome, Shard, derived};
+use super::{Applied, Core, Outcome, Shard, derived};
 use crate::convert::{self, Malformed};
 use crate::event::Song;
 use crate::ids::{ContentHash, TrackId};
@@ -14,9 +16,10 @@ use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 use crate::wire::v1::{Derived, Track};
 
-impl Shard {
+impl Core {
     pub(super) fn register_track(
         &mut self,
+        deferred: &mut DeferredTracks,
         register: &log::RegisterTrack,
         stamp: SharedTime,
     ) -> Result<Outcome, Malformed> {
@@ -36,24 +39,23 @@ impl Shard {
         }
         // The node that registers it has its bytes.
         self.lost.remove(&id);
-        self.features.deferred.remove(&id);
+        deferred.remove(&id);
         let committed = self.tracks.get(&id).expect("it is there by now");
         Ok(Outcome::Track(Track::clone(committed)))
     }
 
-    /// Forgets an unused track. If it was queued earlier in the log, it stays. A later attempt to queue it finds it gone.
-    pub(super) fn forget_track(&mut self, forget: &log::ForgetTrack) -> Result<Applied, Malformed> {
-        let id = TrackId::from_wire(&forget.track)?;
-        Ok(self.forget_unused(id, SharedTime(forget.unused_before)))
-    }
-
-    pub(super) fn forget_unused(&mut self, id: TrackId, before: SharedTime) -> Applied {
+    pub(super) fn forget_unused(
+        &mut self,
+        deferred: &mut DeferredTracks,
+        id: TrackId,
+        before: SharedTime,
+    ) -> Applied {
         if !self.uses.remove_if_unused(&id, before) {
             return Applied::only(Outcome::Nothing);
         }
         self.forget_copy(id);
         self.lost.remove(&id);
-        self.features.deferred.remove(&id);
+        deferred.remove(&id);
         self.songs.remove(&id);
         self.people.forget_track(id);
         let track = self.tracks.remove(&id);
@@ -62,10 +64,33 @@ impl Shard {
         Applied { gone, ..Applied::only(Outcome::Forgotten) }
     }
 
+    /// A committed track.
+    pub(super) fn track(&self, id: &TrackId) -> Option<&Track> {
+        self.tracks.get(id).map(Arc::as_ref)
+    }
+
+    /// Whether a track is current or waiting in any room.
+    pub(super) fn is_queued(&self, track: TrackId) -> bool {
+        let mut rooms = self.uses.rooms_with(track).filter_map(|code| self.room(code));
+        rooms.any(|room| room.queue_at(self.last_stamp).iter().any(|entry| entry.track == track))
+    }
+}
+
+impl Shard {
+    /// Forgets an unused track. If it was queued earlier in the log, it stays. A later attempt to queue it finds it gone.
+    pub(super) fn forget_track(&mut self, forget: &log::ForgetTrack) -> Result<Applied, Malformed> {
+        let id = TrackId::from_wire(&forget.track)?;
+        Ok(self.core.forget_unused(
+            &mut self.features.deferred,
+            id,
+            SharedTime(forget.unused_before),
+        ))
+    }
+
     pub(super) fn set_derived(&mut self, set: &log::SetDerived) -> Result<Applied, Malformed> {
         let id = TrackId::from_wire(&set.track)?;
         convert::check_derived(&set.derived)?;
-        let Some(track) = self.tracks.get_mut(&id) else {
+        let Some(track) = self.core.tracks.get_mut(&id) else {
             return Ok(Applied::only(Outcome::Nothing));
         };
         let track = Arc::make_mut(track);
@@ -73,8 +98,8 @@ impl Shard {
         let before = std::mem::replace(&mut track.derived, derived);
         track.rendered = true;
         // Add before releasing, so that a blob in both lists is not reported as gone.
-        self.derived.add(id, track);
-        let gone = self.derived.release(&before);
+        self.core.derived.add(id, track);
+        let gone = self.core.derived.release(&before);
         Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
     }
 
@@ -88,35 +113,27 @@ impl Shard {
             self.tracks().filter(|(_, track)| has_any(track)).map(|(id, _)| *id).collect();
         let mut gone = Vec::new();
         for id in ids {
-            let Some(track) = self.tracks.get_mut(&id) else { continue };
+            let Some(track) = self.core.tracks.get_mut(&id) else { continue };
             let derived = &mut Arc::make_mut(track).derived;
             let dropped: Vec<Derived> = derived.extract_if(.., |one| is_rendition(one)).collect();
-            gone.extend(self.derived.release(&dropped));
+            gone.extend(self.core.derived.release(&dropped));
         }
         gone
     }
 
-    /// The song of a track, if it can be queued. A `title` that is not empty replaces the track's own.
-    pub(super) fn song(&self, track: &TrackId, title: &str) -> Option<Arc<Song>> {
-        let is_on_majority = !self.is_lost(track) && !self.is_deferred(track);
-        let song = self.songs.get(track).filter(|_| is_on_majority)?;
-        let is_other = !title.is_empty() && title != song.title;
-        Some(if is_other { Arc::new(song.with_title(title)) } else { Arc::clone(song) })
-    }
-
     /// The length of a blob that nodes must keep: a track, or a blob derived from one.
     pub fn blob(&self, hash: &ContentHash) -> Option<u64> {
-        self.track(&hash.track()).map(|track| track.bytes).or_else(|| self.derived.bytes(hash))
+        self.track(&hash.track()).map(|track| track.bytes).or_else(|| self.core.derived.bytes(hash))
     }
 
     /// Tracks whose renditions are still to be made.
     pub fn unrendered(&self) -> impl Iterator<Item = TrackId> {
-        self.derived.unrendered()
+        self.core.derived.unrendered()
     }
 
     /// A track from which this blob was derived. Looks at all tracks.
     pub fn made_of(&self, blob: &ContentHash) -> Option<TrackId> {
-        self.derived.bytes(blob)?;
+        self.core.derived.bytes(blob)?;
         let has = |track: &Track| {
             track.derived.iter().filter_map(derived::read).any(|(hash, _)| hash == *blob)
         };
@@ -126,22 +143,40 @@ impl Shard {
     /// All blobs that nodes must keep, with their lengths.
     pub fn blobs(&self) -> impl Iterator<Item = (ContentHash, u64)> {
         let originals = self.tracks().map(|(id, track)| (ContentHash::from(*id), track.bytes));
-        originals.chain(self.derived.iter().map(|(hash, bytes)| (*hash, bytes)))
-    }
-
-    /// A committed track.
-    pub fn track(&self, id: &TrackId) -> Option<&Track> {
-        self.tracks.get(id).map(Arc::as_ref)
+        originals.chain(self.core.derived.iter().map(|(hash, bytes)| (*hash, bytes)))
     }
 
     /// All committed tracks, by id.
     pub fn tracks(&self) -> impl Iterator<Item = (&TrackId, &Track)> {
-        self.tracks.iter().map(|(id, track)| (id, track.as_ref()))
+        self.core.tracks.iter().map(|(id, track)| (id, track.as_ref()))
     }
 
     /// Committed tracks that have been unused since `time` or earlier, the longest unused first.
     pub fn unused_before(&self, time: SharedTime) -> impl Iterator<Item = TrackId> {
-        self.uses.unused_before(time)
+        self.core.uses.unused_before(time)
+    }
+
+    /// Tracks whose loudness is still to be measured.
+    #[doc(hidden)]
+    pub fn estimated_tracks(&self) -> impl Iterator<Item = TrackId> {
+        self.core.derived.estimated.iter().copied()
+    }
+}
+
+impl View<'_> {
+    /// The song of a track, if it can be queued. A `title` that is not empty replaces the track's own.
+    pub(super) fn song(self, track: &TrackId, title: &str) -> Option<Arc<Song>> {
+        if !self.is_on_majority(track) {
+            return None;
+        }
+        let song = self.core.songs.get(track)?;
+        let is_other = !title.is_empty() && title != song.title;
+        Some(if is_other { Arc::new(song.with_title(title)) } else { Arc::clone(song) })
+    }
+
+    /// Whether a committed track is on a majority of the voters.
+    pub(super) fn is_on_majority(self, track: &TrackId) -> bool {
+        !self.core.is_lost(track) && !self.deferred.is_deferred(self.core, track)
     }
 }
 

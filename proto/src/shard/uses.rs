@@ -16,12 +16,43 @@ pub(crate) struct Uses {
     entries: OrdMap<(TrackId, Option<RoomCode>), usize>,
     /// How many items of the library keep a track.
     pins: OrdMap<TrackId, usize>,
+    /// How many of those pins are the clips of announcements.
+    clips: OrdMap<TrackId, usize>,
     /// Committed tracks that no entry names and no item keeps, and since when.
     unused: OrdMap<TrackId, SharedTime>,
     by_age: OrdSet<(SharedTime, TrackId)>,
 }
 
+/// Keeps the tracks of announcements, which would otherwise be forgotten between two plays.
+pub(super) struct Clips<'a> {
+    uses: &'a mut Uses,
+    aged: SharedTime,
+}
+
+impl Clips<'_> {
+    pub fn keep(&mut self, id: TrackId) {
+        *self.uses.clips.entry(id).or_default() += 1;
+        self.uses.pin(id);
+    }
+
+    /// Undoes one [`Self::keep`].
+    pub fn release(&mut self, id: TrackId) {
+        count_down(&mut self.uses.clips, &id);
+        self.uses.unpin(id, self.aged);
+    }
+}
+
 impl Uses {
+    /// A track that loses its last clip is unused from `aged` on.
+    pub(super) fn clips(&mut self, aged: SharedTime) -> Clips<'_> {
+        Clips { uses: self, aged }
+    }
+
+    /// Whether any room keeps this track as a clip.
+    pub fn is_clip(&self, id: &TrackId) -> bool {
+        self.clips.contains_key(id)
+    }
+
     /// Records that a track is unused from `since` on, unless an entry or an item refers to it.
     pub fn mark_unused(&mut self, id: TrackId, since: SharedTime) {
         if self.rooms_with(id).next().is_none() && !self.pins.contains_key(&id) {

@@ -8,7 +8,7 @@
 //! Only additions by people are refused. A repeating queue grows by itself, as its songs enter the history and are queued
 //! again, so the rooms may reach twice the limit.
 
-use super::Shard;
+use super::Core;
 use crate::command::Rejection;
 use crate::event::EventKind;
 use crate::level::FeatureLevel;
@@ -41,18 +41,12 @@ pub(super) fn added_by(kind: &EventKind) -> Option<u64> {
     }
 }
 
-impl Shard {
+impl Core {
     /// The rejection to give if `more` bytes would take the rooms over their limit.
     pub(super) fn refusal_to_grow(&self, more: u64) -> Option<Rejection> {
         let is_bounded = self.level >= FeatureLevel::BOUNDED;
         let limit = (self.settings.cap(Cap::StateMib) as u64) << 20;
         (is_bounded && self.held + more > limit).then_some(Rejection::StateFull { limit })
-    }
-
-    /// The weight of all rooms, in bytes. It is at most [`Cap::StateMib`], except for what predates that limit and for the
-    /// history of repeating queues.
-    pub fn held(&self) -> u64 {
-        self.held
     }
 }
 
@@ -64,7 +58,7 @@ mod tests {
     use crate::command::{Command, Reply, RoomCommand};
     use crate::ids::{EntryId, RoomCode, SessionId, TrackId};
     use crate::limits;
-    use crate::shard::Outcome;
+    use crate::shard::{Outcome, Shard};
     use crate::time::{Flicks, SharedTime};
     use crate::wire::log::v1 as log;
     use crate::wire::v1::Track;
@@ -133,7 +127,7 @@ mod tests {
 
         /// Pretends that other rooms use up the limit except for `left` bytes.
         fn leave(&mut self, left: u64) {
-            self.shard.held = limits::ROOMS_BYTES_MAX - left;
+            self.shard.core.held = limits::ROOMS_BYTES_MAX - left;
         }
 
         fn read_again(&self) -> Shard {
@@ -203,7 +197,7 @@ mod tests {
         cluster.leave(ENTRY_BYTES + own - 1);
         let full = Some(Rejection::StateFull { limit: limits::ROOMS_BYTES_MAX });
         assert_eq!(cluster.send(1, called("other")).rejection, full);
-        cluster.shard.held = empty + ENTRY_BYTES;
+        cluster.shard.core.held = empty + ENTRY_BYTES;
         assert_eq!(cluster.send(1, called("other")).rejection, None);
         assert_eq!(cluster.shard.held(), empty + 2 * ENTRY_BYTES + own);
         assert_eq!(cluster.read_again(), cluster.shard);
@@ -236,7 +230,10 @@ mod tests {
         assert_eq!(again, cluster.shard);
         let room = again.room(&RoomCode::from_random(1)).expect("it is there");
         let entry = room.entry(EntryId(1)).expect("it is queued");
-        assert!(std::sync::Arc::ptr_eq(&entry.song, &again.songs[&TRACK]), "it shares the tags");
+        assert!(
+            std::sync::Arc::ptr_eq(&entry.song, &again.core.songs[&TRACK]),
+            "it shares the tags"
+        );
 
         // An entry of a time when the track had other tags keeps its own, and below level 2 none may be without.
         let mut other = full.clone();

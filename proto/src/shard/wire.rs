@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use prost::Message;
 
-use super::Shard;
 use super::answers::Answers;
 use super::lifetimes::Lifetimes;
 use super::sessions::{Session, Sessions, Settled};
+use super::{Core, Shard};
 use crate::author::Author;
 use crate::command::{Command, Reply};
 use crate::convert::{self, Malformed};
@@ -16,9 +16,7 @@ use crate::event::{Entry, Song};
 use crate::ids::{Origin, RoomCode, SessionId, TrackId};
 use crate::level::FeatureLevel;
 use crate::people::People;
-use crate::plays::Plays;
 use crate::room::{Room, Turnover};
-use crate::speakers::Speakers;
 use crate::sync::Succession;
 use crate::time::Flicks;
 use crate::wire::log::v1 as log;
@@ -28,20 +26,21 @@ impl Shard {
     /// The whole state, for snapshots.
     pub fn to_wire(&self) -> log::ShardSnapshot {
         let mut snapshot = log::ShardSnapshot {
-            level: self.level.0,
+            level: self.core.level.0,
             is_level_held: self.is_level_held,
-            settings: self.settings.to_wire(),
-            last_stamp: self.last_stamp.0,
-            skipped: self.skipped.0,
+            settings: self.core.settings.to_wire(),
+            last_stamp: self.core.last_stamp.0,
+            skipped: self.core.skipped.0,
             epoch: Some(self.epoch),
             succession: Some(self.succession.to_wire()),
             rooms: self
+                .core
                 .rooms
                 .values()
                 .map(|room| room.write(|entry| self.write_entry(entry)))
                 .collect(),
             sessions: self.sessions.iter().map(|(id, session)| session.to_wire(*id)).collect(),
-            tracks: self.tracks.values().map(|track| track.as_ref().clone()).collect(),
+            tracks: self.core.tracks.values().map(|track| track.as_ref().clone()).collect(),
             replacements: self
                 .replacements
                 .iter()
@@ -51,19 +50,19 @@ impl Shard {
             lineage: self.lineage.clone(),
             machines: self.machines.values().cloned().collect(),
             unused: self
+                .core
                 .uses
                 .unused()
                 .map(|(id, since)| log::UnusedTrack { track: id.to_wire(), since: since.0 })
                 .collect(),
             lost: self.lost().map(|id| id.to_wire()).collect(),
-            people: (self.level >= FeatureLevel::PEOPLE).then(|| self.people.to_wire()),
-            library: (self.level >= FeatureLevel::LIBRARY).then(|| self.library.to_wire()),
+            people: (self.core.level >= FeatureLevel::PEOPLE).then(|| self.core.people.to_wire()),
+            library: (self.core.level >= FeatureLevel::LIBRARY)
+                .then(|| self.core.library.to_wire()),
             answers: self.answers.to_wire(),
-            playlists: (self.level >= FeatureLevel::LIBRARY).then(|| self.playlists.to_wire()),
-            speakers: (self.level >= FeatureLevel::LIBRARY).then(|| self.speakers.to_wire()),
-            plays: (self.level >= FeatureLevel::LIBRARY).then(|| self.plays.to_wire()),
-            rooms_used: self.lifetimes.used.values().map(|used| used.0).collect(),
-            closed: self.lifetimes.closed.iter().map(RoomCode::to_string).collect(),
+
+            rooms_used: self.core.lifetimes.used.values().map(|used| used.0).collect(),
+            closed: self.core.lifetimes.closed.iter().map(RoomCode::to_string).collect(),
             ..Default::default()
         };
         self.write_features(&mut snapshot);
@@ -73,11 +72,15 @@ impl Shard {
     /// Restores a shard, and refuses an inconsistent snapshot. The caller refuses a snapshot above the feature level of its
     /// build: see [`crate::level::check_snapshot`].
     pub fn from_wire(snapshot: &log::ShardSnapshot) -> Result<Self, Malformed> {
-        let mut shard = Self {
+        let core = Core {
             level: FeatureLevel(snapshot.level),
-            is_level_held: snapshot.is_level_held && snapshot.level >= FeatureLevel::HOLD.0,
             last_stamp: convert::instant("last_stamp", snapshot.last_stamp)?,
             skipped: Flicks(snapshot.skipped.max(0)),
+            ..Core::default()
+        };
+        let mut shard = Self {
+            core,
+            is_level_held: snapshot.is_level_held && snapshot.level >= FeatureLevel::HOLD.0,
             epoch: snapshot.epoch.unwrap_or_default(),
             succession: snapshot.succession.as_ref().map(Succession::from_wire).unwrap_or_default(),
             next_node: snapshot.next_node,
@@ -85,15 +88,15 @@ impl Shard {
             ..Self::default()
         };
         if let Some(people) =
-            snapshot.people.as_ref().filter(|_| shard.level >= FeatureLevel::PEOPLE)
+            snapshot.people.as_ref().filter(|_| shard.core.level >= FeatureLevel::PEOPLE)
         {
-            shard.people = People::from_wire(people)?;
+            shard.core.people = People::from_wire(people)?;
         }
         for track in &snapshot.tracks {
             let id = convert::check_track(track)?;
-            shard.tracks.insert(id, Arc::new(track.clone()));
-            shard.songs.insert(id, Arc::new(Song::of(id, track)));
-            shard.derived.add(id, track);
+            shard.core.tracks.insert(id, Arc::new(track.clone()));
+            shard.core.songs.insert(id, Arc::new(Song::of(id, track)));
+            shard.core.derived.add(id, track);
         }
         let mut names = BTreeSet::new();
         for room in &snapshot.rooms {
@@ -102,11 +105,11 @@ impl Shard {
                 return Err(Malformed::Contradiction("a room stands twice"));
             }
             let turnover = Turnover { came: room.usages().collect(), gone: Vec::new() };
-            shard.count_turnover(room.code(), &turnover, shard.last_stamp);
-            shard.insert_room(room);
+            shard.core.count_turnover(room.code(), &turnover, shard.core.last_stamp);
+            shard.core.insert_room(room);
         }
-        if shard.has_rules() {
-            shard.lifetimes = Lifetimes::read(snapshot)?;
+        if shard.core.has_rules() {
+            shard.core.lifetimes = Lifetimes::read(snapshot)?;
         }
         shard.sessions =
             snapshot.sessions.iter().try_fold(Sessions::default(), |mut sessions, wire| {
@@ -114,21 +117,18 @@ impl Shard {
                 Ok::<_, Malformed>(sessions)
             })?;
         shard.read_unused(&snapshot.unused)?;
-        if shard.level >= FeatureLevel::LIBRARY {
+        if shard.core.level >= FeatureLevel::LIBRARY {
             snapshot.settings.iter().try_for_each(|setting| shard.set_setting(setting))?;
             shard.answers = Answers::from_wire(&snapshot.answers);
-            shard.speakers =
-                Speakers::from_wire(snapshot.speakers.as_ref().unwrap_or(&Default::default()))?;
-            shard.plays = Plays::from_wire(snapshot.plays.as_ref().unwrap_or(&Default::default()))?;
-            snapshot.library.iter().try_for_each(|library| shard.read_library(library))?;
-            snapshot.playlists.iter().try_for_each(|lists| shard.read_playlists(lists))?;
+
+            snapshot.library.iter().try_for_each(|library| shard.core.read_library(library))?;
         }
-        if shard.level >= FeatureLevel::HOUSEHOLD {
+        if shard.core.level >= FeatureLevel::HOUSEHOLD {
             snapshot.machines.iter().try_for_each(|it| shard.set_machine(it).map(drop))?;
         }
         shard.read_features(snapshot)?;
         for lost in &snapshot.lost {
-            shard.lost.insert(TrackId::from_wire(lost)?);
+            shard.core.lost.insert(TrackId::from_wire(lost)?);
         }
         shard.replacements =
             snapshot.replacements.iter().map(|wire| (wire.place, wire.node)).collect();
@@ -138,8 +138,9 @@ impl Shard {
     /// From [`FeatureLevel::BOUNDED`] on, an entry whose song is that of its track is written without it. An entry of somebody
     /// who has logged in is written without the name.
     fn write_entry(&self, entry: &Entry) -> wire::Entry {
-        let is_of_track = || self.songs.get(&entry.track).is_some_and(|song| *song == entry.song);
-        let mut wire = if self.level >= FeatureLevel::BOUNDED && is_of_track() {
+        let is_of_track =
+            || self.core.songs.get(&entry.track).is_some_and(|song| *song == entry.song);
+        let mut wire = if self.core.level >= FeatureLevel::BOUNDED && is_of_track() {
             entry.to_wire_without_song()
         } else {
             entry.to_wire()
@@ -156,8 +157,8 @@ impl Shard {
         wire: &wire::Entry,
         names: &mut BTreeSet<Author>,
     ) -> Result<Entry, Malformed> {
-        let known = self.songs.get(&TrackId::from_wire(&wire.track)?);
-        let mut entry = if self.level >= FeatureLevel::BOUNDED && wire.frames == 0 {
+        let known = self.core.songs.get(&TrackId::from_wire(&wire.track)?);
+        let mut entry = if self.core.level >= FeatureLevel::BOUNDED && wire.frames == 0 {
             let song = known.ok_or(Malformed::Missing("the track of an entry"))?;
             Entry::from_wire_with(wire, Arc::clone(song))?
         } else {
@@ -169,7 +170,8 @@ impl Shard {
         if entry.added_by.is_announcement() {
             entry.added_by = Author::announcer();
         } else if let Some(id) = entry.added_by.id() {
-            let person = self.people.get(id).ok_or(Malformed::Missing("who added an entry"))?;
+            let person =
+                self.core.people.get(id).ok_or(Malformed::Missing("who added an entry"))?;
             entry.added_by = person.author.clone();
         } else if let Some(name) = names.get(&entry.added_by) {
             entry.added_by = name.clone();
@@ -185,13 +187,13 @@ impl Shard {
         for wire in unused {
             let id = TrackId::from_wire(&wire.track)?;
             let since = convert::instant("since when a track is unused", wire.since)?;
-            if self.tracks.contains_key(&id) {
-                self.uses.mark_unused(id, since);
+            if self.core.tracks.contains_key(&id) {
+                self.core.uses.mark_unused(id, since);
             }
         }
-        for id in self.tracks.keys() {
-            if self.uses.since(id).is_none() {
-                self.uses.mark_unused(*id, self.aged(self.last_stamp));
+        for id in self.core.tracks.keys() {
+            if self.core.uses.since(id).is_none() {
+                self.core.uses.mark_unused(*id, self.aged(self.core.last_stamp));
             }
         }
         Ok(())

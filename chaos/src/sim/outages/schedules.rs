@@ -178,8 +178,9 @@ impl Run {
             self.index = index;
             self.is_closed = is_closed;
             self.leader = state.epoch().node;
-            self.is_saved = state.schedule(room).is_some();
-            let misses = state.schedule(room).map_or(&[][..], |schedule| &schedule.misses);
+            self.is_saved = state.schedules().schedule(room).is_some();
+            let misses =
+                state.schedules().schedule(room).map_or(&[][..], |schedule| &schedule.misses);
             self.unheard = misses.iter().filter(|miss| miss.reason.starts_with(UNHEARD)).count();
             self.misses = misses.iter().filter(|miss| !miss.partly).count() - self.unheard;
         }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use jam_engine::error::api_error::ApiError;
 use jam_features::library::changes::{Changes, operation};
 use jam_people::Requester;
+use jam_proto::answer::Id;
 use jam_proto::ids::check_text;
 use jam_proto::limits::USER_NAME_BYTES_MAX;
 use jam_proto::people::{self, AppPassword, Denial};
@@ -125,7 +126,7 @@ impl AppPasswords {
         let committed = self.changes.commit(operation(Some(caller), change)).await;
         let code = committed.as_ref().err().map(ApiError::code);
         people.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
-        Ok(committed?.value)
+        Ok(committed?.decode::<Id>().0)
     }
 }
 

@@ -97,7 +97,7 @@ impl ExportService {
         let hash = move || {
             let (mut hasher, mut bytes) = (blake3::Hasher::new(), [0; 8]);
             hasher.update(&state.playlists().revision_for(&user).to_le_bytes());
-            for list in state.playlists_shown_to(&user) {
+            for list in state.playlists().playlists_shown_to(state.view(), &user) {
                 hasher.update(&list.revision.to_le_bytes());
             }
             hasher.finalize_xof().fill(&mut bytes);

@@ -8,6 +8,7 @@ use jam_features::library::changes::{Changes, operation, viewer};
 use jam_features::library::queueing::{Queueing, parse_id};
 use jam_features::library::{details, rows};
 use jam_people::{Requester, names};
+use jam_proto::answer::Count;
 use jam_proto::command::Rejection;
 use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::level::FeatureLevel;
@@ -134,7 +135,7 @@ impl Library for LibraryService {
                     .await?
             }
         };
-        Ok(Response::new(RemoveItemsReply { removed: answer.value as u32 }))
+        Ok(Response::new(RemoveItemsReply { removed: answer.decode::<Count>().0 }))
     }
 
     async fn configure(
@@ -191,7 +192,8 @@ impl LibraryService {
             entries: radio.queued(room, now).into_iter().map(|(_, entry)| entry.0).collect(),
             ..RoomCursor::default()
         });
-        let restricted = state.restricted_sources(who.person(), code).into_iter();
+        let restricted =
+            state.guest_access().restricted_sources(state.view(), who.person(), code).into_iter();
         Ok(RoomLibrary {
             restricted_sources: restricted
                 .map(|(_, source, open)| RestrictedSource { name: source.name.clone(), open })
@@ -223,9 +225,8 @@ impl LibraryService {
         let details = Some(details::albums::for_log(&state, None, changes.compute(read).await?));
         let keep =
             log::KeepUpload { track: id.to_wire(), details, now_unix: changes.people.now_unix() };
-        let item = ItemId(
-            changes.commit(operation(Some(caller), Kind::KeepUpload(keep))).await?.value as u32,
-        );
+        let item: ItemId =
+            changes.commit(operation(Some(caller), Kind::KeepUpload(keep))).await?.decode();
         if let Err(error) = details::albums::regroup(changes, state.library().clone()).await {
             tracing::debug!(%error, "leaving an upload's album to the leader");
         }
@@ -238,7 +239,10 @@ impl LibraryService {
 
 /// The room's list, and the albums among its requests that are not yet queued in full.
 fn cursors_of_order(state: &Shard, room: &Room, now: SharedTime) -> Vec<RoomCursor> {
-    let order = state.stored_order(room.code()).and_then(|_| state.order_at(room.code(), now));
+    let order = state
+        .orders()
+        .stored_order(room.code())
+        .and_then(|_| state.orders().order_at(state.view(), room.code(), now));
     let Some(order) = order else { return Vec::new() };
     let queue = room.queue_at(now.max(room.last_effective()));
     let entries_of = |is_own: &dyn Fn(RowId) -> bool| -> Vec<u64> {

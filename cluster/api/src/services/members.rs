@@ -148,7 +148,10 @@ impl ClusterService {
         // They need what a vote needs, and the deferred copies that waiting would still bring from the leaving node's folders.
         let state = self.group.read(Shard::clone);
         let may_hand_over = is_running && reports.iter().all(|report| report.songs_missing > 0);
-        let is_optional = |id| state.is_deferred(&id) && !state.is_essential(id);
+        let is_optional = |id| {
+            state.deferred_tracks().is_deferred(state.core(), &id)
+                && !state.deferred_tracks().is_essential(state.core(), id)
+        };
         let is_awaited = |id| may_hand_over && is_optional(id) && is_from(&state, id, request.node);
         for report in reports.iter_mut().filter(|report| report.songs_missing > 0) {
             let Some(voter) = voters.iter().find(|it| it.id == report.id) else { continue };

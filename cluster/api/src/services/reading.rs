@@ -170,7 +170,10 @@ impl RoomsService {
         // An error means that the node is ending.
         let _ = applied.wait_for(|applied| *applied >= but.applied).await;
         let rest = but.status.unwrap_or_default().encode_to_vec();
-        let find = || self.group.read(|shard| shard.room_seen_by(who.person(), code));
+        let find = || {
+            self.group
+                .read(|shard| shard.guest_access().room_seen_by(shard.core(), who.person(), code))
+        };
         let made = self.encoder.with_room(line, find, ROOM_FIELD, rest).await.map_err(failed)?;
         // When the request came, this node may not have known the room, or who is in it.
         who.expect_enter(code).await?;

@@ -288,7 +288,7 @@ impl RoomsService {
     async fn wait_for_song(&self, room: &RoomCode, revision: u64, patience: Duration) {
         let (mut applied, deadline) = (self.hub.applied_changes(), Instant::now() + patience);
         let is_switching = |shard: &Shard| {
-            let both = shard.stored_order(room).zip(shard.room(room));
+            let both = shard.orders().stored_order(room).zip(shard.room(room));
             both.is_some_and(|(order, room)| order.is_switching() || room.revision().0 < revision)
         };
         while self.group.read(is_switching) && timeout_at(deadline, applied.changed()).await.is_ok()
@@ -341,7 +341,8 @@ impl RoomsService {
         let entries = |shard: &Shard| {
             let room =
                 shard.room(&command.room).filter(|room| walks || room.settings().counts_songs());
-            let requests = shard.stored_order(&command.room).map_or(0, |it| it.requests.len());
+            let requests =
+                shard.orders().stored_order(&command.room).map_or(0, |it| it.requests.len());
             room.map_or(0, |room| room.entries()).max(requests)
         };
         1 + self.group.read(entries) / ENTRIES_A_COMMAND

@@ -17,6 +17,7 @@ use jam_features::library::changes::operation;
 use jam_features::library::fetching::{expect_may_fetch, refusal};
 use jam_fetch::address;
 use jam_people::Requester;
+use jam_proto::answer::Id;
 use jam_proto::ids::PersonId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::plays::scrobbling::{LASTFM_URL, LISTENBRAINZ_URL, Scrobbler};
@@ -71,7 +72,7 @@ impl wire::scrobbling_server::Scrobbling for ScrobblingService {
         let caller = self.client.changes.caller(&who, "", &asked.request)?;
         // Last.fm takes its token only once, so a retry must not ask there again.
         let id = match state.answer_to(&caller) {
-            Some(first) => first.value,
+            Some(first) => first.decode::<Id>().0,
             None => match self.check_token(&state, &asked).await? {
                 Some(new) => self.commit(&who, "add_scrobbler", caller, Kind::Add(new)).await?,
                 None => return Ok(Response::new(wire::AddScrobblerReply { added: None })),

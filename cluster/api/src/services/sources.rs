@@ -12,12 +12,13 @@ use jam_engine::task::on_runtime::in_own_task;
 use jam_features::library::changes::{Changes, browsing_viewer, viewer};
 use jam_features::library::sources::{Sources, folder_change, summarize};
 use jam_people::Requester;
+use jam_proto::answer::Count;
 use jam_proto::command::Rejection;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Group, GroupKind, Selection};
 use jam_proto::people::Denial;
-use jam_proto::shard::Shard;
+use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1::folder_change::Kind;
 use jam_proto::wire::peer::v1::ScanReportRequest;
 use jam_proto::wire::v1::{
@@ -60,14 +61,14 @@ impl SourcesService {
     }
 
     /// Commits an operator's change, and writes it to the audit log.
-    async fn change(&self, who: &Requester, kind: Kind) -> Result<u64, ApiError> {
+    async fn change(&self, who: &Requester, kind: Kind) -> Result<Answer, ApiError> {
         let changes = &self.changes;
         let change = folder_change(Some(changes.caller(who, "", "")?), kind);
         let record = changes.people.record(who.actor(), "configure library");
         let committed = changes.commit(change).await;
         let code = committed.as_ref().err().map(ApiError::code);
         changes.people.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
-        Ok(committed?.value)
+        committed
     }
 
     async fn read_cover(
@@ -131,7 +132,7 @@ impl sources_server::Sources for SourcesService {
         let mut songs = 0;
         // Below this level, no song keeps a restriction.
         if state.level() >= FeatureLevel::HOUSEHOLD {
-            songs = self.change(&who, Kind::UnrestrictMoved(id.0)).await? as u32;
+            songs = self.change(&who, Kind::UnrestrictMoved(id.0)).await?.decode::<Count>().0;
         }
         Ok(Response::new(MovedSongs { source, songs }))
     }
@@ -146,7 +147,8 @@ impl sources_server::Sources for SourcesService {
             self.sources.may_find_dropped(&self.state_for_operator(&who).await?, asked.hurry);
         self.sources.drop_unconfigured().await?;
         let now = self.changes.clock.now();
-        let is_due = self.changes.group.read(Shard::clone).has_dropped_songs(&code, now);
+        let state = self.changes.group.read(Shard::clone);
+        let is_due = state.orders().has_dropped_songs(state.view(), &code, now);
         let reply = ClearDroppedReply { waiting: is_due && may_find, cleared: is_due && !may_find };
         if reply.cleared {
             self.change(&who, Kind::ClearDropped(code.to_string())).await?;

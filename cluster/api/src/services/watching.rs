@@ -65,8 +65,9 @@ impl Watcher {
         self,
         hello: WatchHello,
     ) -> impl Stream<Item = Result<Message, Status>> + Send + use<> {
-        let arrival =
-            self.group.read(|shard| shard.arrival_revision(self.who.person(), &self.room));
+        let arrival = self.group.read(|shard| {
+            shard.guest_access().arrival_revision(shard.core(), self.who.person(), &self.room)
+        });
         let fresh = self.cursor < arrival.map_or(1, |revision| revision.0);
         let (has_history, mut intake) = (arrival.is_none(), self.intake.clone());
         let source = Source {
@@ -179,7 +180,9 @@ impl Source {
         let Watcher { who, group, encoder, line, room: code, alias, subscription, cursor, .. } =
             &mut self.watcher;
         let find = || {
-            let room = group.read(|shard| shard.room_seen_by(who.person(), code))?;
+            let room = group.read(|shard| {
+                shard.guest_access().room_seen_by(shard.core(), who.person(), code)
+            })?;
             Some(match alias.clone() {
                 Some(alias) => Arc::new(room.with_code(alias)),
                 None => room,
@@ -193,7 +196,7 @@ impl Source {
         }
         *cursor = room.revision().0;
         self.has_history = group.read(|shard| {
-            shard.arrival_revision(who.person(), code).is_none()
+            shard.guest_access().arrival_revision(shard.core(), who.person(), code).is_none()
                 || shard.room(code).is_some_and(|whole| Arc::ptr_eq(whole, &room))
         });
         #[cfg(feature = "planted")]

@@ -72,7 +72,8 @@ pub(super) async fn cover(call: &Call) -> Reply {
 fn cover_of(view: &View) -> Result<String, Failure> {
     let id = view.parameters.required("id")?;
     if let Some(Selection::Playlist(id)) = Selection::parse(id) {
-        let list = view.filled(view.state.playlist_for(&view.user, id)?);
+        let list =
+            view.filled(view.state.playlists().playlist_for(view.state.view(), &view.user, id)?);
         return Ok(rows::playlist(&view.state, &view.viewer, &list).cover);
     }
     let album = view.album(id).map(|album| album.row.cover.clone());

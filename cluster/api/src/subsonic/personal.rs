@@ -64,7 +64,7 @@ pub(super) async fn scrobble(call: &Call) -> Reply {
         offline::scrobble(call.changes(), caller, &person, plays).await?;
     } else if let Some(id) = person.id()
         && let Some(item) = plays.last().and_then(|play| ItemId::parse(&play.id))
-        && let Some(listen) = view.state.listen_of(item)
+        && let Some(listen) = view.state.scrobbling().listen_of(view.state.core(), item)
     {
         call.services().now_playing.announce(&view.state, id, listen);
     }
@@ -150,8 +150,10 @@ fn only_usable(view: &View, mut queue: SavedPlayQueue) -> SavedPlayQueue {
 }
 
 pub(super) fn queue(view: &View, is_by_index: bool) -> Answer {
-    let saved =
-        only_usable(view, view.state.play_queue_of(&view.user).cloned().unwrap_or_default());
+    let saved = only_usable(
+        view,
+        view.state.playlists().play_queue_of(&view.user).cloned().unwrap_or_default(),
+    );
     let songs: Vec<_> = saved.items.iter().copied().map(ItemId).collect();
     let queue = match songs.get(saved.current as usize).and_then(|id| view.usable(*id)) {
         None => Element::new(),

@@ -29,7 +29,7 @@ struct Edit {
 
 pub(super) fn list(view: &View) -> Answer {
     system::expect_own_name(view)?;
-    let mut lists = view.state.playlists_listed_for(&view.user);
+    let mut lists = view.state.playlists().playlists_listed_for(view.state.view(), &view.user);
     lists.sort_by_cached_key(|list| fold(&list.name));
     let mut all = rooms::list(view);
     all.extend(lists.into_iter().map(|list| describe(view, &view.listed_playlist(list))));
@@ -192,7 +192,9 @@ fn song_ids(view: &View, name: &str) -> Result<Vec<String>, Failure> {
 
 fn find<'a>(view: &'a View, id: &str) -> Result<&'a Arc<Playlist>, Failure> {
     match Selection::parse(id) {
-        Some(Selection::Playlist(id)) => Ok(view.state.playlist_for(&view.user, id)?),
+        Some(Selection::Playlist(id)) => {
+            Ok(view.state.playlists().playlist_for(view.state.view(), &view.user, id)?)
+        }
         _ => Err(Failure::not_found("playlist")),
     }
 }

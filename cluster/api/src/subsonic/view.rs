@@ -209,7 +209,8 @@ impl View {
     }
 
     pub fn ratings(&self) -> &Ratings {
-        self.ratings.get_or_init(|| self.state.ratings_of(&self.user))
+        self.ratings
+            .get_or_init(|| self.state.playlists().ratings_of(self.state.core(), &self.user))
     }
 
     /// The caller's rating of an album or an artist; 0: none.

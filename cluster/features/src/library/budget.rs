@@ -12,6 +12,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::task::poll;
 use jam_engine::time::leader_jobs::{Leader, Needs};
+use jam_proto::answer::Count;
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{Item, ItemId, ItemState};
@@ -151,7 +152,7 @@ impl Copies {
             if !present.is_empty() {
                 let items = present.iter().map(|id| id.0).collect();
                 let evict = operation(None, Kind::EvictCopies(EvictCopies { items }));
-                let songs = self.queueing.changes.propose(evict).await?.value;
+                let Count(songs) = self.queueing.changes.propose(evict).await?.decode();
                 tracing::info!(songs, "evicted copies {why}");
             }
             evicted.extend(present);
@@ -233,7 +234,9 @@ fn to_copy(state: &Shard, node: u64, mut free: u64, tried: &BTreeSet<ItemId>) ->
 
 fn needs_copy(state: &Shard, item: &Item) -> bool {
     state.state_of(item) == ItemState::Indexed
-        && item.current_track().is_none_or(|track| !state.is_deferred(&track))
+        && item
+            .current_track()
+            .is_none_or(|track| !state.deferred_tracks().is_deferred(state.core(), &track))
 }
 
 /// Whether the node with this `--id` can read an item's file now.

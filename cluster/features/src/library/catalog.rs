@@ -209,9 +209,11 @@ fn row(
     match id {
         Selection::Song(id) => Some(rows::song(state, state.item_for(viewer, id).ok()?)),
         Selection::Group(group) => lists.group(state, viewer, group),
-        Selection::Playlist(id) => {
-            Some(rows::playlist(state, viewer, state.playlist_seen_by(viewer, id)?))
-        }
+        Selection::Playlist(id) => Some(rows::playlist(
+            state,
+            viewer,
+            state.playlists().playlist_seen_by(state.view(), viewer, id)?,
+        )),
         Selection::Track(id) => {
             match state.library().items_of(id).find(|it| state.may_use(viewer, it)) {
                 Some(item) => Some(rows::song(state, item)),

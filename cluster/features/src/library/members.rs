@@ -55,14 +55,19 @@ impl Members {
 
     /// A room's list with all of its songs that can be played.
     pub fn whole(&self, state: &Shard, room: &RoomCode, list: &List) -> List {
-        state.whole_list(list, &self.of(state, room, list, list.seed == 0), false)
+        state.orders().whole_list(
+            state.view(),
+            list,
+            &self.of(state, room, list, list.seed == 0),
+            false,
+        )
     }
 
     /// All songs of a room's list, in list order if `is_ordered`.
     pub fn of(&self, state: &Shard, room: &RoomCode, list: &List, is_ordered: bool) -> Arc<[Slot]> {
-        let viewer = state.list_viewer(room, list);
+        let viewer = state.orders().list_viewer(state.view(), room, list);
         if list.is_stopped {
-            return state.list_members(&viewer, list, is_ordered).into();
+            return state.orders().list_members(state.view(), &viewer, list, is_ordered).into();
         }
         let playlist_revision = playlist_revision(state, room, list);
         let key = Key {
@@ -81,7 +86,9 @@ impl Members {
         // A shuffle needs no order, but it does need the filters.
         let is_ordered = is_ordered || list.plan.arrangement.is_some();
         let sorted = is_ordered.then(|| self.lists.songs(state, &key.viewer, list)).flatten();
-        let slots = sorted.unwrap_or_else(|| state.list_members(&key.viewer, list, is_ordered));
+        let slots = sorted.unwrap_or_else(|| {
+            state.orders().list_members(state.view(), &key.viewer, list, is_ordered)
+        });
         let (songs, mut cache) = (Songs { slots: slots.into(), is_ordered }, self.lock());
         if cache.generation == generation && songs.slots.len() >= CACHED_SONGS_MIN {
             return cache.put(key, songs);

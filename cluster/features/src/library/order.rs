@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
+use jam_proto::answer::Count;
 use jam_proto::author::User;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
@@ -159,7 +160,8 @@ impl OrderService {
 }
 
 fn edited(answer: Answer, song: Option<Row>) -> EditOrderReply {
-    EditOrderReply { revision: answer.revision, song, count: answer.value as u32, preparing: None }
+    let Count(count) = answer.decode();
+    EditOrderReply { revision: answer.revision, song, count, preparing: None }
 }
 
 fn prepare(

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
+use jam_proto::answer::{Count, Decode, Effect, Id};
 use jam_proto::author::User;
 use jam_proto::ids::{RoomCode, check_user_name};
 use jam_proto::level::FeatureLevel;
@@ -64,7 +65,9 @@ impl Party for PartyService {
         let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
         let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
         let kind = Kind::LastSong(!asked.cancel);
-        let changed = self.commit(&who, &asked.user, asked.request, asked.room, kind).await? > 0;
+        let effect: Effect =
+            self.commit(&who, &asked.user, asked.request, asked.room, kind).await?;
+        let changed = effect == Effect::Changed;
         let (now, is_inside) = (self.changes.clock.now(), who.may_enter(&code));
         let room =
             self.changes.group.read(|state| state.room(&code).filter(|_| is_inside).cloned());
@@ -81,9 +84,9 @@ impl Party for PartyService {
         let state = self.changes.read().await;
         expect_level(&state)?;
         let (viewer, user) = (viewer(&state, &who, "")?, User::new(who.person(), &asked.user));
-        let requests_closed = state.are_requests_closed(&code);
+        let requests_closed = state.evenings().are_requests_closed(&code);
         let is_running = !requests_closed && state.room(&code).is_some();
-        let new_evening = state.is_new_evening(&code, self.changes.people.now_unix());
+        let new_evening = state.evenings().is_new_evening(&code, self.changes.people.now_unix());
         let recap =
             self.changes.compute(move || views::recap(&state, &viewer, &user, &code)).await??;
         Ok(Response::new(wire::RecapReply { recap, requests_closed, new_evening, is_running }))
@@ -92,7 +95,7 @@ impl Party for PartyService {
     async fn add_wish(&self, request: Request<wire::AddWishRequest>) -> Reply<wire::AddWishReply> {
         let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
         let kind = Kind::Wish(asked.text.split_whitespace().collect::<Vec<_>>().join(" "));
-        let id = self.commit(&who, &asked.user, asked.request, asked.room, kind).await?;
+        let Id(id) = self.commit(&who, &asked.user, asked.request, asked.room, kind).await?;
         Ok(Response::new(wire::AddWishReply { id }))
     }
 
@@ -110,8 +113,9 @@ impl Party for PartyService {
     ) -> Reply<wire::RemoveWishesReply> {
         let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
         let kind = Kind::RemoveWishes(WishIds { ids: asked.ids });
-        let removed = self.commit(&who, &asked.user, asked.request, asked.room, kind).await?;
-        Ok(Response::new(wire::RemoveWishesReply { removed: removed as u32 }))
+        let Count(removed) =
+            self.commit(&who, &asked.user, asked.request, asked.room, kind).await?;
+        Ok(Response::new(wire::RemoveWishesReply { removed }))
     }
 }
 
@@ -124,14 +128,14 @@ impl PartyService {
         if is_known { Ok(()) } else { Err(ApiError::RoomUnknown(code)) }
     }
 
-    async fn commit(
+    async fn commit<T: Decode>(
         &self,
         who: &Requester,
         user: &str,
         mut request: String,
         room: String,
         kind: Kind,
-    ) -> Result<u64, ApiError> {
+    ) -> Result<T, ApiError> {
         // This node may itself repeat the proposal.
         if request.is_empty() {
             request = hex::encode(rand::random::<[u8; 16]>());
@@ -141,7 +145,7 @@ impl PartyService {
         let change =
             ChangeParty { room, now_unix: self.changes.people.now_unix(), kind: Some(kind) };
         let op = operation(Some(caller), library_change::Kind::ChangeParty(change));
-        Ok(self.changes.commit(op).await?.value)
+        Ok(self.changes.commit(op).await?.decode())
     }
 }
 

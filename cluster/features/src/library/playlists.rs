@@ -15,6 +15,7 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::drain::{self, Intake};
 use jam_people::Requester;
+use jam_proto::answer::Count;
 use jam_proto::library::PlaylistId;
 use jam_proto::shard::{Answer, Edited, Shard};
 use jam_proto::wire::log::v1 as log;
@@ -136,7 +137,11 @@ impl wire::playlists_server::Playlists for PlaylistService {
         let (answer, reader) = self
             .commit(Requester::of(request.extensions()), Box::new(request.into_inner()))
             .await?;
-        let list = reader.state.playlist_for(&reader.user, PlaylistId(answer.value)).ok();
+        let list = reader
+            .state
+            .playlists()
+            .playlist_for(reader.state.view(), &reader.user, answer.decode())
+            .ok();
         let count = list.map_or(0, |list| list.entries.len() as u32);
         let playlist = list.map(|list| reader.describe(list));
         let now = self.changes.clock.now();
@@ -159,7 +164,8 @@ impl wire::playlists_server::Playlists for PlaylistService {
     ) -> Reply<wire::PlaylistEdit> {
         let who = Requester::of(request.extensions());
         let (answer, reader) = self.commit(who, Box::new(request.into_inner())).await?;
-        let playlist = self.describe_changed(reader, PlaylistId(answer.value).to_string()).await?;
+        let playlist =
+            self.describe_changed(reader, answer.decode::<PlaylistId>().to_string()).await?;
         Ok(Response::new(wire::PlaylistEdit {
             playlist,
             revision: answer.revision,
@@ -296,6 +302,6 @@ impl wire::ratings_server::Ratings for PlaylistService {
     ) -> Reply<wire::ImportRatingsReply> {
         let who = Requester::of(request.extensions());
         let (answer, _) = self.commit(who, Box::new(request.into_inner())).await?;
-        Ok(Response::new(wire::ImportRatingsReply { unknown: answer.value as u32 }))
+        Ok(Response::new(wire::ImportRatingsReply { unknown: answer.decode::<Count>().0 }))
     }
 }

@@ -122,7 +122,8 @@ impl Queueing {
                 Begun::Copying(item, percent) => return Ok(self.preparing(&viewer, item, percent)),
             },
         };
-        let (state, entry) = (self.changes.group.read(Shard::clone), EntryId(answer.value));
+        let state = self.changes.group.read(Shard::clone);
+        let entry: EntryId = answer.decode();
         match state.room(&code).filter(|_| item.is_some()) {
             Some(room) => choice.applied(room, Some(entry), self.changes.clock.now()),
             None => choice.repeated(),
@@ -326,7 +327,11 @@ fn not_in(
 pub(super) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<String> {
     match state.library().radio().room(room).and_then(|radio| radio.station.as_ref()) {
         Some(station) => Some(format!("{} radio", station.title)),
-        None => Some(rows::list_title(state, room, state.order_at(room, now)?.list()?)),
+        None => Some(rows::list_title(
+            state,
+            room,
+            state.orders().order_at(state.view(), room, now)?.list()?,
+        )),
     }
 }
 
@@ -347,7 +352,8 @@ pub(super) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member
         Selection::Group(group) => state.library().resolve(group),
         Selection::Playlist(id) => {
             return state
-                .playlist_seen_by(viewer, id)
+                .playlists()
+                .playlist_seen_by(state.view(), viewer, id)
                 .map(|it| it.name.clone())
                 .unwrap_or_default();
         }

@@ -114,7 +114,10 @@ pub(super) fn playlist_of<'a>(
     list: &List,
 ) -> Option<&'a Playlist> {
     let Selection::Playlist(id) = Selection::parse(&list.plan.selection)? else { return None };
-    state.playlist_seen_by(&state.list_viewer(room, list), id).map(AsRef::as_ref)
+    state
+        .playlists()
+        .playlist_seen_by(state.view(), &state.orders().list_viewer(state.view(), room, list), id)
+        .map(AsRef::as_ref)
 }
 
 /// The id of what a room plays, for everybody in it. That of a playlist is also its link, so it is left out.

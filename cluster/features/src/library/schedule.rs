@@ -8,6 +8,7 @@ mod view;
 
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
+use jam_proto::answer::Id;
 use jam_proto::author::{Author, User};
 use jam_proto::command::Rejection;
 use jam_proto::ids::RoomCode;
@@ -131,7 +132,7 @@ impl ScheduleService {
     /// Checks and completes what `apply` cannot: the zone and the list.
     async fn resolve(&self, edit: &Edit, time: &mut wire::WeeklyTime) -> Result<(), ApiError> {
         let state = self.queueing.changes.group.read(Shard::clone);
-        state.may_schedule(&edit.code, &edit.by)?;
+        state.schedules().may_schedule(state.core(), &edit.code, &edit.by)?;
         time.zone = calendar::zone_name(&time.zone)?;
         if time.id != 0 && time.list.is_empty() && !time.list_title.is_empty() {
             time.list = former_owners_music(&state, &edit.code, time.id)?;
@@ -157,7 +158,7 @@ impl ScheduleService {
             kind: Some(kind),
         };
         let op = operation(Some(edit.caller), library_change::Kind::ChangeSchedule(change));
-        let id = changes.commit(op).await?.value;
+        let Id(id) = changes.commit(op).await?.decode();
         let state = changes.group.read(Shard::clone);
         let schedule = self.view(&state, &edit.code, &edit.by).await.ok();
         Ok(Response::new(wire::ScheduleReply { id, schedule }))
@@ -166,7 +167,7 @@ impl ScheduleService {
 
 /// The music of a time that a new owner takes over. They were shown only its title.
 fn former_owners_music(state: &Shard, code: &RoomCode, id: u64) -> Result<String, ApiError> {
-    let stored = state.schedule(code).into_iter().flat_map(|schedule| &schedule.times);
+    let stored = state.schedules().schedule(code).into_iter().flat_map(|schedule| &schedule.times);
     let time = stored.filter_map(|stored| stored.time.as_ref()).find(|time| time.id == id);
     let list = time.map(|time| time.list.as_str()).unwrap_or_default();
 

@@ -9,6 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use jam_engine::error::api_error::ApiError;
 use jam_fetch::{Fetcher, Url, address};
 use jam_people::Requester;
+use jam_proto::answer::Count;
 use jam_proto::author::User;
 use jam_proto::level::FeatureLevel;
 use jam_proto::live::URL_BYTES_MAX;
@@ -37,7 +38,7 @@ impl Stations for StationService {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
         let user = User::new(who.person(), &asked.user);
-        let saved = self.changes.read().await.stations_of(&user).to_vec();
+        let saved = self.changes.read().await.stations().stations_of(&user).to_vec();
         let stations = self.changes.compute(move || matching(&saved, &asked.words)).await?;
         Ok(Response::new(wire::StationList { stations }))
     }
@@ -60,10 +61,16 @@ impl Stations for StationService {
             station.name = asked.name.trim().to_owned();
         }
         station.homepage = asked.homepage.trim().to_owned();
-        let added = self.commit(caller, Kind::Add(NewStations { stations: vec![station] })).await?;
+        let Count(added) =
+            self.commit(caller, Kind::Add(NewStations { stations: vec![station] })).await?;
         let user = User::new(who.person(), &asked.user);
         let station = self.changes.group.read(|state| {
-            state.stations_of(&user).iter().find(|it| it.url == url.as_str()).map(to_wire)
+            state
+                .stations()
+                .stations_of(&user)
+                .iter()
+                .find(|it| it.url == url.as_str())
+                .map(to_wire)
         });
         let warning = probed.err().unwrap_or_default();
         Ok(Response::new(wire::SaveStationReply { station, is_new: added > 0, warning }))
@@ -89,7 +96,7 @@ impl Stations for StationService {
         }
         let usable = stations.len() as u32;
         let skipped = (list.skipped + list.stations.len()) as u32 - usable;
-        let added = self.commit(caller, Kind::Add(NewStations { stations })).await? as u32;
+        let Count(added) = self.commit(caller, Kind::Add(NewStations { stations })).await?;
         let known = usable.saturating_sub(added);
         Ok(Response::new(wire::ImportStationsReply { added, known, skipped }))
     }
@@ -139,9 +146,9 @@ impl StationService {
         Ok(caller)
     }
 
-    async fn commit(&self, caller: Caller, kind: Kind) -> Result<u64, ApiError> {
+    async fn commit(&self, caller: Caller, kind: Kind) -> Result<Count, ApiError> {
         let change = library_change::Kind::ChangeStations(ChangeStations { kind: Some(kind) });
-        Ok(self.changes.commit(operation(Some(caller), change)).await?.value)
+        Ok(self.changes.commit(operation(Some(caller), change)).await?.decode())
     }
 
     /// `name` is the station's own, and may be long or empty.

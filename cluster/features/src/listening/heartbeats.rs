@@ -136,7 +136,8 @@ impl Job for DropDeadSpeakers {
         for (person, account) in state.speakers().accounts() {
             for speaker in &account.speakers {
                 let key = (person, speaker.id.clone());
-                let is_lent = speaker.is_borrowed && state.is_lent(&speaker.house);
+                let is_lent =
+                    speaker.is_borrowed && state.speakers().is_lent(state.core(), &speaker.house);
                 let rounds_max =
                     if is_lent { BORROWED_SILENT_ROUNDS_MAX } else { SILENT_ROUNDS_MAX };
                 let (rounds, seen_ms) = before.remove(&key).unwrap_or((0, now_ms - RELAY_MS));

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
+use jam_proto::answer::Count;
 use jam_proto::author::Author;
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
@@ -105,7 +106,7 @@ async fn commit(
     }
     report.plays.retain(|play| play.id.len() <= TEXT_BYTES_MAX);
     report.now_unix = changes.people.now_unix();
-    Ok(changes.commit(operation(Some(caller), Kind::Report(report))).await?.value as u32)
+    Ok(changes.commit(operation(Some(caller), Kind::Report(report))).await?.decode::<Count>().0)
 }
 
 /// Refuses a guest, and a device that was logged out.
@@ -166,7 +167,11 @@ fn contents<'a>(
             None => ("Liked songs".to_owned(), Vec::new()),
         }),
         Some(Selection::Playlist(id)) => {
-            let list = smart.filled(state, viewer, state.playlist_for(user, id)?);
+            let list = smart.filled(
+                state,
+                viewer,
+                state.playlists().playlist_for(state.view(), user, id)?,
+            );
             Ok(listed(state, viewer, &list))
         }
         Some(Selection::Song(id)) => {

@@ -9,9 +9,10 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_people::Requester;
+use jam_proto::answer::Count;
 use jam_proto::command::Rejection;
 use jam_proto::ids::TrackId;
-use jam_proto::library::{ItemId, Selection};
+use jam_proto::library::Selection;
 use jam_proto::people::Denial;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1 as log;
@@ -133,7 +134,7 @@ impl PodcastsService {
             log::KeepUpload { track: id.to_wire(), details, now_unix: changes.people.now_unix() };
         let answer = changes.commit(operation(Some(caller), Kind::KeepEpisode(keep))).await?;
         let reader = reader(changes.group.read(Shard::clone), who, user)?;
-        let item = reader.state.library().item(ItemId(answer.value as u32));
+        let item = reader.state.library().item(answer.decode());
         Ok(reader.episode(item.ok_or(ApiError::Unknown)?))
     }
 
@@ -150,7 +151,7 @@ impl PodcastsService {
             items.extend(named.iter().filter(|it| it.is_episode_of(&owner)).map(|it| it.id.0));
         }
         let remove = Kind::RemoveEpisodes(log::RemoveItems { items: items.into_iter().collect() });
-        Ok(changes.commit(operation(Some(caller), remove)).await?.value as u32)
+        Ok(changes.commit(operation(Some(caller), remove)).await?.decode::<Count>().0)
     }
 }
 
@@ -167,7 +168,8 @@ impl Job for ResumeEntries {
 
     async fn run(&mut self, leader: &Leader) {
         let now = leader.clock.now();
-        let due = leader.group.read(|state| state.due_resumes(now));
+        let due =
+            leader.group.read(|state| state.library().positions().due_resumes(state.core(), now));
         for resume in due {
             if let Err(error) = self.0.propose(operation(None, Kind::ResumeEntry(resume))).await {
                 tracing::debug!(%error, "could not resume an episode");

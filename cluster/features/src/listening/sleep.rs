@@ -38,7 +38,10 @@ impl Job for EndSleepTimers {
         let state = leader.group.read(Shard::clone);
         let now = leader.clock.now();
         for (person, _) in state.speakers().accounts().filter(|(_, it)| it.sleep.is_some()) {
-            if let Some(at) = state.sleep_ends_at(person, now).filter(|at| *at <= now + LOOK_AHEAD)
+            if let Some(at) = state
+                .speakers()
+                .sleep_ends_at(state.core(), person, now)
+                .filter(|at| *at <= now + LOOK_AHEAD)
             {
                 self.tasks.spawn(end(leader.clone(), person, at));
             }

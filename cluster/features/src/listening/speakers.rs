@@ -48,7 +48,7 @@ impl Asker {
     }
 
     fn holder(&self, state: &Shard, speaker: &str) -> PersonId {
-        state.speaker_holder(self.person, &self.device, speaker)
+        state.speakers().speaker_holder(state.core(), self.person, &self.device, speaker)
     }
 
     /// In whose list a run is, if it is in one.
@@ -58,7 +58,7 @@ impl Asker {
     }
 
     fn list(&self, state: &Shard, run: &str) -> SpeakerList {
-        state.speaker_list_for(self.person, &self.device, run)
+        state.speakers().speaker_list_for(state.core(), self.person, &self.device, run)
     }
 }
 
@@ -91,7 +91,9 @@ impl SpeakersService {
             // It may move to another room.
             Kind::Attach(_) => is_listed,
             // A house speaker leaves its room at once.
-            Kind::Send(_) => group.read(|state| state.house_id(asker.person, &speaker).is_some()),
+            Kind::Send(_) => {
+                group.read(|state| state.speakers().house_id(asker.person, &speaker).is_some())
+            }
             _ => false,
         };
         let holder = group.read(|state| asker.holder(state, &speaker));
@@ -124,7 +126,8 @@ impl Speakers for SpeakersService {
 
     async fn list(&self, request: Request<wire::ListSpeakersRequest>) -> Reply<SpeakerList> {
         let person = Requester::of(request.extensions()).account()?;
-        Ok(Response::new(self.changes.read().await.speaker_list(person)))
+        let state = self.changes.read().await;
+        Ok(Response::new(state.speakers().speaker_list(state.core(), person)))
     }
 
     async fn watch(&self, request: Request<wire::WatchSpeakersRequest>) -> Reply<SpeakerList> {

@@ -57,8 +57,10 @@ impl Relay {
             _ => None,
         };
         // In this order, a stream that ends in between is reported as ended.
-        let is_sender =
-            self.changes.group.read(|it| it.is_live_sender(&key.0, device, &pushed.user));
+        let is_sender = self
+            .changes
+            .group
+            .read(|it| it.live().is_live_sender(it.core(), &key.0, device, &pushed.user));
         let live = self.live(&key)?;
         if !is_sender {
             let message = "only the device that started this live sound may send it";

@@ -45,7 +45,7 @@ impl Watchdog {
             earlier.clear();
         }
         let mut overdue = Vec::new();
-        for (room, live) in state.live_rooms() {
+        for (room, live) in state.live().live_rooms(state.core()) {
             let is_station = live.kind == Kind::Station;
             if is_station && !room.is_sounding() {
                 continue;
@@ -85,7 +85,9 @@ impl Job for Watchdog {
     async fn run(&mut self, leader: &Leader) {
         let state = leader.group.read(Shard::clone);
         let mut changes = self.overdue(&state);
-        for (room, at) in state.ending_interruptions(leader.clock.now()) {
+        for (room, at) in
+            state.live().ending_interruptions(state.view(), state.orders(), leader.clock.now())
+        {
             changes.push(((room, EntryId(0)), Change::EndInterruption(at.0)));
         }
         self.last_round = Instant::now();

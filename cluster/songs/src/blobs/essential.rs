@@ -37,7 +37,10 @@ impl Blobs {
             let required = Self::required(state).into_iter();
             return required.filter_map(|id| Some((id, state.blob(&id)?))).collect();
         }
-        let tracks = state.tracks().map(|(id, _)| *id).filter(|id| state.is_essential(*id));
+        let tracks = state
+            .tracks()
+            .map(|(id, _)| *id)
+            .filter(|id| state.deferred_tracks().is_essential(state.core(), *id));
         tracks.flat_map(|id| Self::files_of(state, id)).collect()
     }
 
@@ -79,7 +82,9 @@ impl Blobs {
     }
 
     pub(super) fn is_deferred(&self, id: &TrackId) -> bool {
-        self.cluster.state().is_some_and(|state| state.is_deferred(id))
+        self.cluster
+            .state()
+            .is_some_and(|state| state.deferred_tracks().is_deferred(state.core(), id))
     }
 
     /// Returns once a track is not deferred any more. The copying continues if the caller gives up.
@@ -131,6 +136,6 @@ impl Blobs {
 
 /// Whether a track is deferred, or about to be.
 fn can_wait(state: &Shard, track: TrackId) -> bool {
-    !state.is_essential(track)
+    !state.deferred_tracks().is_essential(state.core(), track)
         || state.defers_copies() && state.is_replaceable(track) && !state.is_queued(track)
 }

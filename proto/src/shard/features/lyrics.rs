@@ -1,49 +1,17 @@
 //! Lyrics that are stored beside a track. The log has only their hash and length.
+//!
+//! They have no state of their own, because they are among the track's derived blobs.
 
 use std::sync::Arc;
 
-use super::export::Field;
-use super::{Feature, Proposal};
-use crate::author::{Author, User};
+use super::TrackTable;
 use crate::convert::{self, Malformed};
 use crate::ids::TrackId;
-use crate::level::FeatureLevel;
 use crate::library::{ATTACHED_LYRICS, SOURCE_LYRICS};
 use crate::limits::DERIVED_MAX;
-use crate::shard::{Applied, Outcome, Shard};
+use crate::shard::{Applied, Outcome};
 use crate::wire::log::v1 as log;
 use crate::wire::v1::Derived;
-
-/// Lyrics have no state of their own: they are among a track's derived blobs.
-pub(in crate::shard) struct Lyrics;
-
-impl Feature for Lyrics {
-    type Change<'a> = &'a log::SetLyrics;
-
-    const STORED_SINCE: FeatureLevel = FeatureLevel::LIBRARY;
-
-    fn level(_: Self::Change<'_>) -> FeatureLevel {
-        FeatureLevel::LIBRARY
-    }
-
-    /// The caller is not checked, and the outcome is not kept for retries.
-    fn apply(shard: &mut Shard, change: Self::Change<'_>, _: Proposal<'_>) -> Applied {
-        set_lyrics(shard, change).unwrap_or_else(|_| Applied::only(Outcome::Nothing))
-    }
-
-    fn write(_: &Shard, _: &mut log::ShardSnapshot) {}
-
-    fn read(_: &mut Shard, _: &log::ShardSnapshot) -> Result<(), Malformed> {
-        Ok(())
-    }
-
-    /// Lyrics name nobody.
-    fn rename_or_forget(_: &mut Shard, _: &Author, _: &Author) {}
-
-    fn export(_: &Shard, _: &User) -> Vec<Field> {
-        Vec::new()
-    }
-}
 
 impl Derived {
     /// Whether these bytes are an encoded `SongLyrics`.
@@ -53,20 +21,24 @@ impl Derived {
 }
 
 /// The outcome is the track, so that every node fetches the bytes.
-fn set_lyrics(shard: &mut Shard, set: &log::SetLyrics) -> Result<Applied, Malformed> {
+/// The caller is not checked, and the outcome is not kept for retries.
+pub(in crate::shard) fn set_lyrics(
+    table: TrackTable<'_>,
+    set: &log::SetLyrics,
+) -> Result<Applied, Malformed> {
     let id = TrackId::from_wire(&set.track)?;
     let lyrics = Derived { name: set.name.clone(), id: set.blob.clone(), bytes: set.bytes };
     if !lyrics.is_lyrics() {
         return Err(Malformed::Contradiction("the name of lyrics"));
     }
-    let track = Arc::make_mut(shard.tracks.get_mut(&id).ok_or(Malformed::Missing("the track"))?);
+    let track = Arc::make_mut(table.tracks.get_mut(&id).ok_or(Malformed::Missing("the track"))?);
     let mut derived = track.derived.clone();
     derived.retain(|made| made.name != lyrics.name);
     derived.extend((!set.blob.is_empty()).then_some(lyrics));
     convert::check_derived(&derived)?;
     let before = std::mem::replace(&mut track.derived, derived);
-    shard.derived.add(id, track);
-    let gone = shard.derived.release(&before);
+    table.derived.add(id, track);
+    let gone = table.derived.release(&before);
     Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
 }
 

@@ -1,8 +1,7 @@
 //! Applies changes of playlists and likes.
-//!
-//! Each change answers with its revision. `create` and `save_smart` also answer with the playlist's id, and the others with an [`Edited`].
 
 mod access;
+mod context;
 mod entries;
 mod imports;
 mod inbox;
@@ -17,28 +16,23 @@ mod trash;
 
 use std::sync::Arc;
 
-use crate::author::Author;
+pub(in crate::shard) use self::context::{Context, Holds};
+use super::export::Field;
+use super::{Feature, Upkeep};
+use crate::answer::{Count, Encode, Revised};
+use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
+use crate::level::FeatureLevel;
 use crate::library::{PlaylistId, Viewer};
 use crate::people;
-use crate::playlists::{Mark, PLAYLISTS_MAX, Playlists, RECORDS_MAX, User};
-use crate::shard::answers::{Answer, Sender};
-use crate::shard::{Applied, Shard, Times};
+use crate::playlists::{Mark, PLAYLISTS_MAX, Playlists, RECORDS_MAX};
+use crate::shard::answers::{Proposal, Sender};
+use crate::shard::{Applied, Core, Edited, Times};
 use crate::wire::log::v1 as log;
 use log::playlist_change::Kind;
-
-/// What a change of a playlist or of the likes did.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Edited {
-    /// The entries or marks that it added, removed or moved.
-    pub count: u32,
-    /// The first of the added entries, or 0.
-    pub first_entry: u32,
-}
 
 /// Who changes which playlist, and when.
 #[derive(Clone)]
@@ -49,112 +43,160 @@ struct Edit {
     now_unix: i64,
 }
 
-impl Edited {
-    /// Decodes the answer to any change but `create`.
-    pub fn from_answer(answer: Answer) -> Self {
-        Self { count: answer.value as u32, first_entry: (answer.value >> 32) as u32 }
+/// What a change reports besides the revision of the playlists.
+pub(in crate::shard) enum Report {
+    Nothing,
+    /// The playlist that was created, or whose rules were saved.
+    Playlist(PlaylistId),
+    Edited(Edited),
+    /// The records of an import that name nothing that the sender sees.
+    Unknown(Count),
+}
+
+impl Encode for Report {
+    fn encode(self) -> u64 {
+        match self {
+            Self::Nothing => 0,
+            Self::Playlist(id) => id.encode(),
+            Self::Edited(edited) => edited.encode(),
+            Self::Unknown(count) => count.encode(),
+        }
     }
 }
 
-impl Shard {
-    /// Everybody's playlists, likes and follows.
-    pub fn playlists(&self) -> &Playlists {
-        &self.playlists
+impl Feature for Playlists {
+    fn stored_since(&self) -> FeatureLevel {
+        FeatureLevel::LIBRARY
     }
 
-    pub(in crate::shard) fn change_playlists(
-        &mut self,
-        change: &log::PlaylistChange,
-        times: Times,
-    ) -> Applied {
-        self.answer_once(change.caller.as_ref(), times, |shard, sender, applied| {
-            let edit = Edit {
-                id: PlaylistId(change.playlist),
-                user: match &change.kind {
-                    Some(Kind::Mirror(_)) => mirrors::owner(),
-                    _ => expect_named(sender)?,
-                },
-                viewer: shard.viewer(sender.author.id(), sender.operates, None),
-                now_unix: change.now_unix,
-            };
-            let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
-            shard.playlists.revision += 1;
-            let value = match kind {
-                Kind::Create(create) => shard.create_playlist(create, &edit).map(|()| edit.id.0),
-                Kind::Configure(settings) => shard.configure_playlist(settings, &edit).map(|()| 0),
-                Kind::SaveSmart(save) => shard.save_smart_playlist(save, &edit).map(|()| edit.id.0),
-                Kind::Delete(_) => shard.delete_playlist(&edit, times.aged).map(|()| 0),
-                Kind::Restore(_) => shard.restore_playlist(&edit).map(|()| 0),
-                Kind::Erase(_) => shard.erase_playlist(&edit).map(|()| 0),
-                Kind::SavePlayQueue(queue) => shard.save_play_queue(queue, &edit.user).map(|()| 0),
-                Kind::Add(add) => shard
-                    .add_entries(add, &edit)
-                    .map(|it| (u64::from(it.first_entry) << 32) | u64::from(it.count)),
-                Kind::Remove(remove) => shard.remove_entries(remove, &edit),
-                Kind::Move(reorder) => shard.move_entries(reorder, &edit),
-                Kind::Like(likes) => shard.set_likes(likes, &edit),
-                Kind::Rate(set) => shard.rate(set, &edit).map(|()| 0),
-                Kind::ImportRatings(batch) => shard.import_ratings(batch, &edit),
-                Kind::Mirror(mirror) => shard.mirror_playlist(mirror, &edit).map(|()| 0),
-                Kind::Social(social) => {
-                    shard.change_social(social, &edit, times, applied).map(|()| 0)
-                }
-            };
-            if let Ok(value) = &value {
-                shard.record_entry_edit(kind, *value as u32, &edit);
-            }
-            // Apps save their queue every few seconds, which must wake no watcher.
-            shard.playlists.revision -=
-                u64::from(value.is_err() || matches!(kind, Kind::SavePlayQueue(_)));
-            let answer = Answer { revision: shard.playlists.revision, value: value? };
-
-            shard.trim_trash(&edit, matches!(kind, Kind::SaveSmart(_)));
-            Ok(answer)
-        })
-    }
-
-    /// Restores the playlists from a snapshot. The library must have been restored already.
-    pub(in crate::shard) fn read_playlists(
-        &mut self,
-        wire: &log::PlaylistsSnapshot,
-    ) -> Result<(), Malformed> {
-        self.playlists = Playlists::from_wire(wire)?;
-        for list in self.playlists.clone().iter() {
-            list.entries
-                .iter()
-                .for_each(|entry| self.count_entry(list.id, &list.owner, entry.item));
+    fn write(&self, snapshot: &mut log::ShardSnapshot) {
+        if FeatureLevel(snapshot.level) >= FeatureLevel::LIBRARY {
+            snapshot.playlists = Some(self.to_wire());
         }
-        let trash = self.playlists.trash.all.clone();
-        trash.lists.values().for_each(|deleted| self.hold_songs_of(&deleted.list));
+    }
+
+    /// The shard then calls [`Self::hold_songs`].
+    fn read(&mut self, snapshot: &log::ShardSnapshot, _: &mut Upkeep<'_>) -> Result<(), Malformed> {
+        if let Some(stored) = &snapshot.playlists {
+            *self = Self::from_wire(stored)?;
+        }
         Ok(())
     }
 
-    /// Deletes a person's playlists, likes, ratings, follows and inbox. What they added to others' playlists stays, without their name.
-    pub(in crate::shard) fn forget_in_playlists(&mut self, person: &Author) {
-        let user = User::of(person);
-        self.playlists.put_play_queue(&user, Arc::default());
-        self.playlists.forget_inbox(&user);
-        let own = self.playlists.collections.get(&user).cloned();
-        let followed = Mark::Person(user.clone());
-        if own.is_none() && self.playlists.followers(followed.clone()).next().is_none() {
-            return;
+    /// Erasing releases songs, so the shard calls [`Self::forget`] for it.
+    fn rename_or_forget(&mut self, _: &Author, _: &Author, _: &mut Upkeep<'_>) {}
+
+    /// The node exports them page by page.
+    fn export(&self, _: &Core, _: &User) -> Vec<Field> {
+        Vec::new()
+    }
+}
+
+impl Playlists {
+    pub(in crate::shard) fn apply(
+        &mut self,
+        cx: &mut dyn Context,
+        change: &log::PlaylistChange,
+        proposal: Proposal<'_>,
+    ) -> Result<Revised<Report>, Rejection> {
+        let sender = proposal.sender;
+        let edit = Edit {
+            id: PlaylistId(change.playlist),
+            user: match &change.kind {
+                Some(Kind::Mirror(_)) => mirrors::owner(),
+                _ => expect_named(sender)?,
+            },
+            viewer: cx.view(self).viewer(sender.author.id(), sender.operates, None),
+            now_unix: change.now_unix,
+        };
+        let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
+
+        // What the change touches is stamped with the new revision.
+        self.revision += 1;
+        let outcome = self.apply_kind(cx, kind, &edit, proposal.times, proposal.applied);
+        if let Ok(Report::Edited(edited)) = &outcome {
+            self.record_entry_edit(cx, kind, edited.count, &edit);
         }
-        self.playlists.revision += 1;
-        self.playlists.drop_followers(&followed);
-        self.forget_in_trash(&user);
-        let own = own.unwrap_or_default();
-        own.edited.iter().for_each(|id| self.playlists.remove_editor(*id, &user));
-        own.owned.iter().chain(&own.likes).for_each(|id| self.drop_playlist(*id));
-        for mark in own.marks.keys() {
-            self.playlists.unmark(&user, mark);
+
+        // Apps save their queue every few seconds, which must wake no watcher.
+        let wakes_watchers = outcome.is_ok() && !matches!(kind, Kind::SavePlayQueue(_));
+        if !wakes_watchers {
+            self.revision -= 1;
         }
-        for list in self.playlists.clone().iter() {
-            if let Some(at) = list.contributors.iter().position(|it| it.as_ref() == Some(&user)) {
-                Arc::make_mut(&mut self.playlists.list_mut(list.id).contributors)[at] = None;
+        let answer = Revised { revision: self.revision, value: outcome? };
+
+        self.trim_trash(cx, &edit, matches!(kind, Kind::SaveSmart(_)));
+        Ok(answer)
+    }
+
+    fn apply_kind(
+        &mut self,
+        cx: &mut dyn Context,
+        kind: &Kind,
+        edit: &Edit,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<Report, Rejection> {
+        let done = |()| Report::Nothing;
+        let saved = |()| Report::Playlist(edit.id);
+        let counted = |Count(count)| Report::Edited(Edited { count, first_entry: 0 });
+        match kind {
+            Kind::Create(create) => self.create_playlist(cx, create, edit).map(saved),
+            Kind::Configure(settings) => self.configure_playlist(cx, settings, edit).map(done),
+            Kind::SaveSmart(save) => self.save_smart_playlist(cx, save, edit).map(saved),
+            Kind::Delete(_) => self.delete_playlist(cx, edit, times.aged).map(done),
+            Kind::Restore(_) => self.restore_playlist(cx, edit).map(done),
+            Kind::Erase(_) => self.erase_playlist(cx, edit).map(done),
+            Kind::SavePlayQueue(queue) => self.save_play_queue(queue, &edit.user).map(done),
+            Kind::Add(add) => self.add_entries(cx, add, edit).map(Report::Edited),
+            Kind::Remove(remove) => self.remove_entries(cx, remove, edit).map(counted),
+            Kind::Move(reorder) => self.move_entries(cx, reorder, edit).map(counted),
+            Kind::Like(likes) => self.set_likes(cx, likes, edit).map(counted),
+            Kind::Rate(set) => self.rate(cx, set, edit).map(done),
+            Kind::ImportRatings(batch) => self.import_ratings(cx, batch, edit).map(Report::Unknown),
+            Kind::Mirror(mirror) => self.mirror_playlist(cx, mirror, edit).map(done),
+            Kind::Social(social) => self.change_social(cx, social, edit, times, applied).map(done),
+        }
+    }
+
+    /// Counts the entries of playlists that were read from a snapshot, and holds their songs.
+    pub(in crate::shard) fn hold_songs(&mut self, cx: &mut dyn Holds) {
+        for list in self.clone().iter() {
+            for entry in list.entries.iter() {
+                self.count_entry(cx, list.id, &list.owner, entry.item);
             }
         }
-        self.playlists.records -= own.ratings.records();
-        self.playlists.collections.remove(&user);
+        for deleted in self.trash.all.lists.values() {
+            trash::hold_songs_of(cx, &deleted.list);
+        }
+    }
+
+    /// Deletes a person's playlists, likes, ratings, follows and inbox. What they added to others' playlists stays, without their name.
+    pub(in crate::shard) fn forget(&mut self, cx: &mut dyn Holds, person: &Author) {
+        let user = User::of(person);
+        self.put_play_queue(&user, Arc::default());
+        self.forget_inbox(&user);
+        let own = self.collections.get(&user).cloned();
+        let followed = Mark::Person(user.clone());
+        if own.is_none() && self.followers(followed.clone()).next().is_none() {
+            return;
+        }
+        self.revision += 1;
+        self.drop_followers(&followed);
+        self.forget_in_trash(cx, &user);
+        let own = own.unwrap_or_default();
+        own.edited.iter().for_each(|id| self.remove_editor(*id, &user));
+        own.owned.iter().chain(&own.likes).for_each(|id| self.drop_playlist(cx, *id));
+        for mark in own.marks.keys() {
+            self.unmark(&user, mark);
+        }
+        for list in self.clone().iter() {
+            if let Some(at) = list.contributors.iter().position(|it| it.as_ref() == Some(&user)) {
+                Arc::make_mut(&mut self.list_mut(list.id).contributors)[at] = None;
+            }
+        }
+        self.records -= own.ratings.records();
+        self.collections.remove(&user);
     }
 
     /// Whether the cluster has space for so many more entries, marks or editors, and for collections of these people.
@@ -163,14 +205,17 @@ impl Shard {
         more: usize,
         people: impl IntoIterator<Item = &'a User>,
     ) -> Result<(), Rejection> {
-        let all = &self.playlists;
-        let new = people.into_iter().filter(|user| !all.collections.contains_key(*user)).count();
+        let new = people.into_iter().filter(|user| !self.collections.contains_key(*user)).count();
         expect_at_most(
-            all.collections.len() + new,
+            self.collections.len() + new,
             PLAYLISTS_MAX,
             "people with playlists or likes",
         )?;
-        expect_at_most(all.records + more, RECORDS_MAX, "playlist entries and likes in the cluster")
+        expect_at_most(
+            self.records + more,
+            RECORDS_MAX,
+            "playlist entries and likes in the cluster",
+        )
     }
 }
 
@@ -192,4 +237,35 @@ fn expect_at_most(count: usize, limit: usize, what: &'static str) -> Result<(), 
 
 fn invalid(message: impl Into<String>) -> Rejection {
     Rejection::other(ErrorCode::Invalid, message)
+}
+
+/// The level that a change needs.
+pub(in crate::shard) fn level(change: &log::PlaylistChange) -> FeatureLevel {
+    match &change.kind {
+        None
+        | Some(
+            Kind::Create(_)
+            | Kind::Configure(_)
+            | Kind::SavePlayQueue(_)
+            | Kind::Delete(_)
+            | Kind::Add(_)
+            | Kind::Remove(_)
+            | Kind::Move(_)
+            | Kind::Like(_)
+            | Kind::Mirror(_),
+        ) => FeatureLevel::LIBRARY,
+        Some(Kind::Rate(_) | Kind::ImportRatings(_)) => FeatureLevel::HOUSEHOLD,
+        Some(Kind::Social(social)) => social_level(social),
+        Some(Kind::SaveSmart(_)) => FeatureLevel::COLLECTION,
+        Some(Kind::Restore(_) | Kind::Erase(_)) => FeatureLevel::TRASH,
+    }
+}
+
+fn social_level(change: &log::SocialChange) -> FeatureLevel {
+    use log::social_change::Kind;
+    match change.kind {
+        None | Some(Kind::MarkRead(_) | Kind::Invite(_) | Kind::Answer(_) | Kind::Restrict(_)) => {
+            FeatureLevel::DAILY
+        }
+    }
 }

@@ -1,8 +1,12 @@
 //! Applies changes of plays, and checks what devices claim against what their room played.
 
-use std::ops::Range;
+use std::ops::{Deref, Range};
 
-use crate::author::Author;
+use super::export::Field;
+use super::schedules::Schedules;
+use super::{Feature, Upkeep, View};
+use crate::answer::Count;
+use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
@@ -14,8 +18,8 @@ use crate::limits::PIECES_MAX;
 use crate::plays::{BATCH_SPANS_MAX, COUNTS_AFTER_MS, Play, Plays, key_of};
 use crate::room::Room;
 use crate::rules::Role;
-use crate::shard::answers::Sender;
-use crate::shard::{Answer, Applied, Shard, Times};
+use crate::shard::Core;
+use crate::shard::answers::{Proposal, Sender};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1 as log;
 use crate::wire::log::v1::plays_change::Kind;
@@ -28,15 +32,88 @@ const ON_TIME_SECS: i64 = 3600;
 /// Once this many people have privacy settings, people without a login can store none.
 const PRIVACY_MAX: usize = 100_000;
 
-impl Shard {
-    /// What people have heard.
-    pub fn plays(&self) -> &Plays {
-        &self.plays
+/// What plays may ask of the rest of the shard.
+///
+/// A play names an item, and may reach the set list and the scrobbling services.
+pub(in crate::shard) trait Context: Deref<Target = Core> {
+    fn view(&self) -> View<'_>;
+
+    fn schedules(&self) -> &Schedules;
+
+    fn item_for_track(&mut self, track: TrackId, now_unix: i64) -> Result<ItemId, Rejection>;
+
+    fn put_item(&mut self, item: Item);
+
+    fn date_set_list(&mut self, report: &log::RecordPlays, now: SharedTime);
+
+    fn scrobble(&mut self, listener: &Author, play: Play, before_ms: u64);
+}
+
+impl Feature for Plays {
+    fn stored_since(&self) -> FeatureLevel {
+        FeatureLevel::LIBRARY
+    }
+
+    fn write(&self, snapshot: &mut log::ShardSnapshot) {
+        if FeatureLevel(snapshot.level) >= FeatureLevel::LIBRARY {
+            snapshot.plays = Some(self.to_wire());
+        }
+    }
+
+    fn read(&mut self, snapshot: &log::ShardSnapshot, _: &mut Upkeep<'_>) -> Result<(), Malformed> {
+        *self = Self::from_wire(snapshot.plays.as_ref().unwrap_or(&Default::default()))?;
+        Ok(())
+    }
+
+    fn rename_or_forget(&mut self, was: &Author, now: &Author, _: &mut Upkeep<'_>) {
+        if now.is_forgotten() {
+            self.forget(was);
+        }
+    }
+
+    /// The node exports them page by page.
+    fn export(&self, _: &Core, _: &User) -> Vec<Field> {
+        Vec::new()
+    }
+}
+
+impl Plays {
+    /// A report of plays outside any room is answered with the number of new ones.
+    pub(in crate::shard) fn apply(
+        &mut self,
+        cx: &mut dyn Context,
+        change: &log::PlaysChange,
+        proposal: Proposal<'_>,
+    ) -> Result<Option<Count>, Rejection> {
+        let Proposal { sender, times, .. } = proposal;
+        match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
+            Kind::Fold(fold) => self.fold(fold)?,
+            Kind::Describe(tags) => describe_upload(cx, tags.clone())?,
+            Kind::SetLease(_) if !sender.operates => return Err(Denial::NeedsOperator.into()),
+            Kind::SetLease(secs) => self.set_lease(*secs),
+            _ if sender.author == Author::default() => return Err(Denial::NeedsLogin.into()),
+            Kind::Record(record) => {
+                self.record(cx, record, sender, times.stamp)?;
+                cx.date_set_list(record, times.stamp);
+            }
+            Kind::Report(report) => {
+                return self.record_outside(cx, report, sender, times.stamp).map(Some);
+            }
+            Kind::Privacy(change) => self.change_privacy(change, sender)?,
+        }
+        Ok(None)
     }
 
     /// Whether somebody may have the report of a room, which may be closed.
-    pub fn may_report(&self, user: &Author, operates: bool, code: &RoomCode) -> Result<(), Denial> {
-        let owner = match (self.room(code), self.plays.room(code)) {
+    #[doc(hidden)]
+    pub fn may_report(
+        &self,
+        core: &Core,
+        user: &Author,
+        operates: bool,
+        code: &RoomCode,
+    ) -> Result<(), Denial> {
+        let owner = match (core.room(code), self.room(code)) {
             (Some(room), _) => room.owner().map(key_of),
             (None, Some(closed)) => Some(closed.owner.clone()),
             (None, None) => return Err(Denial::RoomUnknown),
@@ -45,47 +122,7 @@ impl Shard {
         (owns || operates).then_some(()).ok_or(Denial::NeedsRole(Role::Owner))
     }
 
-    pub(in crate::shard) fn change_plays(
-        &mut self,
-        change: &log::PlaysChange,
-        times: Times,
-    ) -> Applied {
-        self.answer_once(change.caller.as_ref(), times, |shard, sender, _| {
-            match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
-                Kind::Fold(fold) => shard.plays.fold(fold)?,
-                Kind::Describe(tags) => shard.describe_upload(tags.clone())?,
-                Kind::SetLease(_) if !sender.operates => return Err(Denial::NeedsOperator.into()),
-                Kind::SetLease(secs) => shard.plays.set_lease(*secs),
-                _ if sender.author == Author::default() => return Err(Denial::NeedsLogin.into()),
-                Kind::Record(record) => {
-                    shard.record(record, sender, times.stamp)?;
-                    shard.date_set_list(record, times.stamp);
-                }
-                Kind::Report(report) => return shard.record_outside(report, sender, times.stamp),
-                Kind::Privacy(change) => shard.set_privacy(change, sender)?,
-            }
-            Ok(Answer::default())
-        })
-    }
-
-    /// Erases a forgotten person's plays and speakers.
-    pub(in crate::shard) fn forget_listening(&mut self, person: &Author) {
-        self.plays.forget(person);
-        person.id().into_iter().for_each(|id| self.speakers.put(id, Default::default()));
-    }
-
-    fn describe_upload(&mut self, tags: log::DescribeUpload) -> Result<(), Rejection> {
-        let log::DescribeUpload { track, isrc, label, genres, now_unix } = tags;
-        let id =
-            self.item_for_track(TrackId::from_wire(&track).map_err(Malformed::from)?, now_unix)?;
-        if let Some(item) = self.library.item(id).filter(|it| it.is_hidden && it.source.is_none()) {
-            let details = log::ItemDetails { isrc, label, genres, ..item.details() }.to_stored()?;
-            self.edit_item(id, |item| item.details = details);
-        }
-        Ok(())
-    }
-
-    fn set_privacy(
+    fn change_privacy(
         &mut self,
         change: &wire::PrivacyRequest,
         sender: &Sender,
@@ -93,18 +130,19 @@ impl Shard {
         if change.listening_now == Some(true) {
             sender.account()?;
         }
-        if sender.kind.is_none() && self.plays.privacy_count() >= PRIVACY_MAX {
+        if sender.kind.is_none() && self.privacy_count() >= PRIVACY_MAX {
             return Err(Denial::NeedsLogin);
         }
-        let mut settings = self.plays.privacy(&sender.author);
+        let mut settings = self.privacy(&sender.author);
         settings.history = change.history.unwrap_or(settings.history);
         settings.listening_now = change.listening_now.unwrap_or(settings.listening_now);
-        self.plays.set_privacy(sender.key(), settings);
+        self.set_privacy(sender.key(), settings);
         Ok(())
     }
 
     fn record(
         &mut self,
+        cx: &mut dyn Context,
         record: &log::RecordPlays,
         sender: &Sender,
         now: SharedTime,
@@ -113,102 +151,123 @@ impl Shard {
             let message = format!("a batch has {BATCH_SPANS_MAX} spans at most; send several");
             return Err(Rejection::other(ErrorCode::Limit, message));
         }
-        let code = self.entered_room(sender.author.id(), &record.room)?;
+        let code = cx.entered_room(sender.author.id(), &record.room)?;
         let key = sender.key();
-        let room = self.rooms[&code].clone();
-        self.role(&sender.author, &room)?;
-        if !self.plays.privacy(&key).history {
+        let room = cx.rooms[&code].clone();
+        cx.role(&sender.author, &room)?;
+        if !self.privacy(&key).history {
             return Ok(());
         }
         for claim in &record.spans {
             for span in sounded(&room, claim, now) {
-                let Some(item) = self.item_heard(&room, &key, claim, record.now_unix) else {
+                let Some(item) = self.item_heard(cx, &room, &key, claim, record.now_unix) else {
                     break;
                 };
                 let at_unix = record.now_unix.saturating_sub((now.as_millis() - span.start) / 1000);
                 let play = Play::new(claim.entry, item, at_unix.clamp(0, u32::MAX.into()) as u32);
-                let play = self.with_report_time(play, record.now_unix);
-                self.hear(&code, &key, play, span);
+                let play = with_report_time(cx, play, record.now_unix);
+                self.hear(cx, &code, &key, play, span);
             }
         }
         let owner = room.owner().map(key_of);
-        let is_personal = self.is_personal(&code);
-        self.plays.describe(&code, room.name(), owner.unwrap_or_default(), is_personal);
+        let is_personal = cx.is_personal(&code);
+        self.describe(&code, room.name(), owner.unwrap_or_default(), is_personal);
         Ok(())
     }
 
-    /// A royalty report's daily cap needs this, since a device may claim any date.
-    fn with_report_time(&self, play: Play, now_unix: i64) -> Play {
-        let is_late = now_unix.saturating_sub(play.at_unix.into()) > ON_TIME_SECS;
-        if !is_late || self.level() < FeatureLevel::COLLECTION {
-            return play;
-        }
-        Play { reported_unix: now_unix.try_into().unwrap_or(u32::MAX), ..play }
-    }
-
-    fn hear(&mut self, code: &RoomCode, key: &Author, play: Play, span: Range<i64>) {
+    fn hear(
+        &mut self,
+        cx: &mut dyn Context,
+        code: &RoomCode,
+        key: &Author,
+        play: Play,
+        span: Range<i64>,
+    ) {
         let mut before_ms = 0;
         let mut after = None;
-        self.plays.edit(code, key, |history| {
+        self.edit(code, key, |history| {
             before_ms = history.play_of(play.entry).map_or(0, |before| before.heard_ms);
             history.hear(play, span);
             after = history.play_of(play.entry);
         });
         if let Some(after) = after {
-            self.scrobble(key, after, before_ms);
+            cx.scrobble(key, after, before_ms);
         }
     }
 
     /// Answers how many plays were new.
     fn record_outside(
         &mut self,
+        cx: &mut dyn Context,
         report: &log::ReportPlays,
         sender: &Sender,
         now: SharedTime,
-    ) -> Result<Answer, Rejection> {
+    ) -> Result<Count, Rejection> {
         if report.plays.len() > BATCH_SPANS_MAX {
             let message = format!("a batch has {BATCH_SPANS_MAX} plays at most; send several");
             return Err(Rejection::other(ErrorCode::Limit, message));
         }
-        if !self.plays.privacy(&sender.author).history {
-            return Ok(Answer::default());
+        if !self.privacy(&sender.author).history {
+            return Ok(Count(0));
         }
-        let viewer = self.viewer(sender.author.id(), sender.operates, None);
+        let viewer = cx.view().viewer(sender.author.id(), sender.operates, None);
         let plays = report.plays.iter().filter_map(|claim| {
-            let item = self.item_for(&viewer, ItemId::parse(&claim.id)?).ok()?;
-            Some(self.with_report_time(reported(claim, item, report.now_unix), report.now_unix))
+            let item = cx.view().item_for(&viewer, ItemId::parse(&claim.id)?).ok()?;
+            Some(with_report_time(cx, reported(claim, item, report.now_unix), report.now_unix))
         });
         let plays: Vec<Play> = plays.collect();
         let batch = (report.number > 0).then_some((report.sender, report.number));
-        let added = self.plays.add_outside(&sender.key(), batch, plays, now.as_millis());
-        added.iter().for_each(|play| self.scrobble(&sender.author, *play, 0));
-        Ok(Answer::of(added.len() as u64))
+        let added = self.add_outside(&sender.key(), batch, plays, now.as_millis());
+        added.iter().for_each(|play| cx.scrobble(&sender.author, *play, 0));
+        Ok(Count::of(added.len()))
     }
 
     /// The item that was heard. The track that the device reports counts only for an entry that the room has forgotten.
     fn item_heard(
-        &mut self,
+        &self,
+        cx: &mut dyn Context,
         room: &Room,
         key: &Author,
         claim: &wire::HeardSpan,
         now_unix: i64,
     ) -> Option<ItemId> {
-        if self.is_before_arrival(key.id(), room.code(), EntryId(claim.entry)) {
+        if cx.view().guest_access.is_before_arrival(cx, key.id(), room.code(), EntryId(claim.entry))
+        {
             return None;
         }
-        if self.is_announcement(room, claim) {
+        if cx.schedules().is_announcement(room, claim) {
             return None;
         }
-        let history = self.plays.history(room.code(), key);
+        let history = self.history(room.code(), key);
         if let Some(item) = history.and_then(|history| history.item_of(claim.entry)) {
             return Some(item);
         }
         let track = room.entry(EntryId(claim.entry)).map(|entry| entry.track).or_else(|| {
             let track = TrackId::from_wire(&hex::decode(&claim.track).ok()?).ok()?;
-            key.id().is_none_or(|person| self.may_hear(person, &track)).then_some(track)
+            key.id().is_none_or(|person| cx.view().may_hear(person, &track)).then_some(track)
         })?;
-        self.item_for_track(track, now_unix).ok()
+        cx.item_for_track(track, now_unix).ok()
     }
+}
+
+fn describe_upload(cx: &mut dyn Context, tags: log::DescribeUpload) -> Result<(), Rejection> {
+    let log::DescribeUpload { track, isrc, label, genres, now_unix } = tags;
+    let id = cx.item_for_track(TrackId::from_wire(&track).map_err(Malformed::from)?, now_unix)?;
+    if let Some(item) = cx.library.item(id).filter(|it| it.is_hidden && it.source.is_none()) {
+        let details = log::ItemDetails { isrc, label, genres, ..item.details() }.to_stored()?;
+        let described = Item { details, ..Item::clone(item) };
+        cx.put_item(described);
+    }
+    Ok(())
+}
+
+/// A royalty report's daily cap needs this, since a device may claim any date.
+fn with_report_time(core: &Core, play: Play, now_unix: i64) -> Play {
+    let is_late = now_unix.saturating_sub(play.at_unix.into()) > ON_TIME_SECS;
+    if !is_late || core.level < FeatureLevel::COLLECTION {
+        return play;
+    }
+    Play { reported_unix: now_unix.try_into().unwrap_or(u32::MAX), ..play }
 }
 
 /// A play outside any room. It lasts no longer than its song, and does not lie in the future.
@@ -257,4 +316,22 @@ fn sounded(room: &Room, claim: &wire::HeardSpan, now: SharedTime) -> Vec<Range<i
     }));
     parts.retain(|part| !part.is_empty());
     parts
+}
+
+/// The level that a change needs.
+pub(in crate::shard) fn level(change: &log::PlaysChange) -> FeatureLevel {
+    if change.caller.as_ref().is_some_and(|caller| !caller.borrower.is_empty()) {
+        return FeatureLevel::HOUSE;
+    }
+    match change.kind {
+        None
+        | Some(
+            Kind::Record(_)
+            | Kind::Privacy(_)
+            | Kind::Fold(_)
+            | Kind::Describe(_)
+            | Kind::Report(_)
+            | Kind::SetLease(_),
+        ) => FeatureLevel::LIBRARY,
+    }
 }

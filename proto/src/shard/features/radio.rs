@@ -1,69 +1,108 @@
 //! Recommendations: radios, autoplay, mixes and audio features.
 
+mod context;
 mod mixes;
 mod picks;
 
+pub(in crate::shard) use self::context::Context;
+pub(in crate::shard) use self::mixes::set_audio_features;
+pub(in crate::shard) use self::picks::{
+    change_room_and_radio, end_station, pick_song, record_feedback, settle_all_picks,
+};
 use super::export::Field;
-use super::{Feature, Proposal};
+use super::{Feature, Upkeep};
 use crate::author::{Author, User};
 use crate::convert::Malformed;
-use crate::ids::RoomCode;
+use crate::ids::{EntryId, RoomCode};
 use crate::level::FeatureLevel;
-use crate::library::radio::Radio;
-use crate::shard::{Applied, Shard};
+use crate::library::Selection;
+use crate::library::radio::{Radio, Station};
+use crate::room::Room;
+use crate::shard::Core;
+use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
-#[derive(Clone, Copy)]
-pub(in crate::shard) enum Change<'a> {
-    Pick(&'a log::PickSong),
-    StoreMixes(&'a log::StoreMixes),
-    SetAudioFeatures(&'a log::SetFeatures),
-}
-
 impl Feature for Radio {
-    type Change<'a> = Change<'a>;
-
-    const STORED_SINCE: FeatureLevel = FeatureLevel::LIBRARY;
-
-    fn level(change: Self::Change<'_>) -> FeatureLevel {
-        match change {
-            Change::Pick(_) | Change::StoreMixes(_) | Change::SetAudioFeatures(_) => {
-                FeatureLevel::LIBRARY
-            }
-        }
+    fn stored_since(&self) -> FeatureLevel {
+        FeatureLevel::LIBRARY
     }
 
-    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
-        let times = proposal.times;
-        proposal.answer_once(shard, |shard, sender, applied| match change {
-            Change::Pick(pick) => shard.pick_song(pick, sender, times, applied),
-            Change::StoreMixes(store) => shard.library.radio.store_mixes(store, sender),
-            Change::SetAudioFeatures(set) => mixes::set_audio_features(&mut shard.library, set),
-        })
-    }
-
-    fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
+    fn write(&self, snapshot: &mut log::ShardSnapshot) {
         if let Some(library) = &mut snapshot.library {
-            library.radio = shard.library.radio.to_wire();
+            library.radio = self.to_wire();
         }
     }
 
-    fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
-        let Some(library) = &snapshot.library else { return Ok(()) };
-        shard.library.radio = Self::from_wire(library.radio.as_ref())?;
+    fn read(&mut self, snapshot: &log::ShardSnapshot, _: &mut Upkeep<'_>) -> Result<(), Malformed> {
+        if let Some(library) = &snapshot.library {
+            *self = Self::from_wire(library.radio.as_ref())?;
+        }
         Ok(())
     }
 
-    fn rename_or_forget(shard: &mut Shard, was: &Author, now: &Author) {
-        shard.library.radio.rename(was, now);
+    fn rename_or_forget(&mut self, was: &Author, now: &Author, _: &mut Upkeep<'_>) {
+        self.rename(was, now);
     }
 
-    fn remove_room(shard: &mut Shard, code: &RoomCode) {
-        shard.library.radio.rooms.remove(code);
+    fn remove_room(&mut self, code: &RoomCode, _: &mut Upkeep<'_>) {
+        self.rooms.remove(code);
     }
 
     /// The node exports mixes and skips as its API shows them.
-    fn export(_: &Shard, _: &User) -> Vec<Field> {
+    fn export(&self, _: &Core, _: &User) -> Vec<Field> {
         Vec::new()
+    }
+}
+
+impl Radio {
+    pub(in crate::shard) fn station(&self, code: &RoomCode) -> Option<&Station> {
+        self.room(code)?.station.as_ref()
+    }
+
+    pub(in crate::shard) fn set_station(&mut self, code: &RoomCode, station: Station) {
+        self.room_mut(code).station = Some(station);
+    }
+
+    fn clear_station(&mut self, code: &RoomCode) {
+        self.room_mut(code).station = None;
+    }
+
+    fn stop_station(&mut self, code: &RoomCode) {
+        let radio = self.room_mut(code);
+        radio.station = None;
+        // The new count refuses a pick that is on its way.
+        radio.picks += 1;
+    }
+
+    fn set_autoplay(&mut self, code: &RoomCode, is_on: bool) {
+        self.room_mut(code).autoplay = is_on;
+    }
+
+    /// Counts a new pick, and forgets those that have left the queue by `at`.
+    fn add_pick(&mut self, room: &Room, entry: EntryId, at: SharedTime) {
+        let radio = self.room_mut(room.code());
+        radio.entries.retain(|id| room.position_at(*id, at).is_some());
+        radio.entries.push(entry);
+        radio.picks += 1;
+    }
+
+    /// The entry no longer counts as a pick.
+    fn release_pick(&mut self, code: &RoomCode, entry: EntryId) {
+        self.room_mut(code).entries.retain(|id| *id != entry);
+    }
+
+    /// Has a room's radio go on as a radio of the whole library.
+    pub(in crate::shard) fn widen_station(&mut self, code: &RoomCode) {
+        if let Some(station) = &mut self.room_mut(code).station {
+            station.seed = Selection::Library.to_string();
+            station.title = "All songs".to_owned();
+        }
+    }
+
+    /// Notes which entries a room's picks have now, if it has automatic songs.
+    pub(in crate::shard) fn set_picks(&mut self, code: &RoomCode, entries: Vec<EntryId>) {
+        if let Some(radio) = self.rooms.get_mut(code) {
+            radio.entries = entries;
+        }
     }
 }

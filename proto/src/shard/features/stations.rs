@@ -5,7 +5,8 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use super::export::{Field, Value};
-use super::{Feature, Proposal};
+use super::{Feature, Upkeep};
+use crate::answer::Count;
 use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -15,8 +16,8 @@ use crate::ids::{check_text, check_user_name};
 use crate::level::FeatureLevel;
 use crate::live::{NAME_BYTES_MAX, URL_BYTES_MAX};
 use crate::people;
-use crate::shard::answers::Answer;
-use crate::shard::{Applied, Shard};
+use crate::shard::Core;
+use crate::shard::answers::Sender;
 use crate::wire::log::v1 as log;
 use log::change_stations::Kind;
 use log::{SavedStation, SavedStations};
@@ -29,58 +30,32 @@ const ALL_STATIONS_MAX: usize = 20_000;
 
 /// By owner. An empty list stays, so that no id is used twice, and counts as one station.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(in crate::shard) struct StationLists(OrdMap<String, Arc<SavedStations>>);
+pub struct StationLists(OrdMap<String, Arc<SavedStations>>);
 
 impl Feature for StationLists {
-    type Change<'a> = &'a log::ChangeStations;
+    fn stored_since(&self) -> FeatureLevel {
+        FeatureLevel::LIVE
+    }
 
-    const STORED_SINCE: FeatureLevel = FeatureLevel::LIVE;
+    fn write(&self, snapshot: &mut log::ShardSnapshot) {
+        snapshot.stations = self.0.values().map(|list| SavedStations::clone(list)).collect();
+    }
 
-    fn level(change: Self::Change<'_>) -> FeatureLevel {
-        match change.kind {
-            None | Some(Kind::Add(_) | Kind::Edit(_) | Kind::Remove(_)) => FeatureLevel::LIVE,
+    fn read(&mut self, snapshot: &log::ShardSnapshot, _: &mut Upkeep<'_>) -> Result<(), Malformed> {
+        for list in &snapshot.stations {
+            self.put(list.clone());
         }
-    }
-
-    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
-        proposal.answer_once(shard, |shard, sender, _| {
-            check_user_name(&sender.author).map_err(Malformed::from)?;
-            if sender.kind == Some(people::Kind::Guest) {
-                return Err(Denial::NeedsAccount.into());
-            }
-            let lists = &mut shard.features.stations;
-            let mut list = lists.copy_of(&User::of(&sender.author));
-            let answer = match &change.kind {
-                Some(Kind::Add(new)) => add(&mut list, &new.stations, lists.count())?,
-                Some(Kind::Edit(changes)) => edit(&mut list, changes)?,
-                Some(Kind::Remove(id)) => remove(&mut list, *id)?,
-                None => return Err(Malformed::Missing("the change of a station").into()),
-            };
-            if list.last_id > 0 {
-                lists.put(list);
-            }
-            Ok(answer)
-        })
-    }
-
-    fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
-        let lists = shard.features.stations.0.values();
-        snapshot.stations = lists.map(|list| SavedStations::clone(list)).collect();
-    }
-
-    fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
-        snapshot.stations.iter().for_each(|list| shard.features.stations.put(list.clone()));
         Ok(())
     }
 
-    fn rename_or_forget(shard: &mut Shard, was: &Author, now: &Author) {
+    fn rename_or_forget(&mut self, was: &Author, now: &Author, _: &mut Upkeep<'_>) {
         if now.is_forgotten() {
-            shard.features.stations.0.remove(&User::of(was).to_string());
+            self.0.remove(&User::of(was).to_string());
         }
     }
 
-    fn export(shard: &Shard, user: &User) -> Vec<Field> {
-        let stations = shard.stations_of(user).iter().map(|station| {
+    fn export(&self, _: &Core, user: &User) -> Vec<Field> {
+        let stations = self.stations_of(user).iter().map(|station| {
             Value::record([
                 ("id", Value::text(format!("station-{}", station.id))),
                 ("name", Value::text(&station.name)),
@@ -93,16 +68,39 @@ impl Feature for StationLists {
     }
 }
 
-impl Shard {
+impl StationLists {
+    /// Answers with the number of stations that were added.
+    pub(in crate::shard) fn apply(
+        &mut self,
+        change: &log::ChangeStations,
+        sender: &Sender,
+    ) -> Result<Count, Rejection> {
+        check_user_name(&sender.author).map_err(Malformed::from)?;
+        if sender.kind == Some(people::Kind::Guest) {
+            return Err(Denial::NeedsAccount.into());
+        }
+
+        let mut list = self.copy_of(&User::of(&sender.author));
+        let mut added = Count(0);
+        match &change.kind {
+            Some(Kind::Add(new)) => added = add(&mut list, &new.stations, self.count())?,
+            Some(Kind::Edit(changes)) => edit(&mut list, changes)?,
+            Some(Kind::Remove(id)) => remove(&mut list, *id)?,
+            None => return Err(Malformed::Missing("the change of a station").into()),
+        }
+
+        if list.last_id > 0 {
+            self.put(list);
+        }
+        Ok(added)
+    }
+
     /// A person's saved radio stations, oldest first.
-    #[doc(hidden)]
     pub fn stations_of(&self, user: &User) -> &[SavedStation] {
-        let list = self.features.stations.0.get(&user.to_string());
+        let list = self.0.get(&user.to_string());
         list.map(|list| list.stations.as_slice()).unwrap_or_default()
     }
-}
 
-impl StationLists {
     fn copy_of(&self, owner: &User) -> SavedStations {
         let owner = owner.to_string();
         let known = self.0.get(&owner).map(|list| SavedStations::clone(list));
@@ -119,7 +117,7 @@ impl StationLists {
 }
 
 /// Leaves out the addresses that the list has, so a file can be imported again. `total` counts the stations of all people.
-fn add(list: &mut SavedStations, new: &[SavedStation], total: usize) -> Result<Answer, Rejection> {
+fn add(list: &mut SavedStations, new: &[SavedStation], total: usize) -> Result<Count, Rejection> {
     let mut added = 0;
     for station in new {
         check(station)?;
@@ -136,10 +134,10 @@ fn add(list: &mut SavedStations, new: &[SavedStation], total: usize) -> Result<A
         list.stations.push(SavedStation { id: list.last_id, ..station.clone() });
         added += 1;
     }
-    Ok(Answer::of(added as u64))
+    Ok(Count::of(added))
 }
 
-fn edit(list: &mut SavedStations, changes: &log::StationEdit) -> Result<Answer, Rejection> {
+fn edit(list: &mut SavedStations, changes: &log::StationEdit) -> Result<(), Rejection> {
     let at = position(list, changes.id)?;
     let old = list.stations[at].clone();
     let station = SavedStation {
@@ -156,13 +154,13 @@ fn edit(list: &mut SavedStations, changes: &log::StationEdit) -> Result<Answer, 
         return Err(Rejection::other(ErrorCode::Invalid, message));
     }
     list.stations[at] = station;
-    Ok(Answer::default())
+    Ok(())
 }
 
-fn remove(list: &mut SavedStations, id: u64) -> Result<Answer, Rejection> {
+fn remove(list: &mut SavedStations, id: u64) -> Result<(), Rejection> {
     let at = position(list, id)?;
     list.stations.remove(at);
-    Ok(Answer::default())
+    Ok(())
 }
 
 fn position(list: &SavedStations, id: u64) -> Result<usize, Rejection> {
@@ -179,4 +177,11 @@ fn check(station: &SavedStation) -> Result<(), Malformed> {
         check_text("a station's homepage", HOMEPAGE_BYTES_MAX, &station.homepage)?;
     }
     Ok(())
+}
+
+/// The level that a change needs.
+pub(in crate::shard) fn level(change: &log::ChangeStations) -> FeatureLevel {
+    match change.kind {
+        None | Some(Kind::Add(_) | Kind::Edit(_) | Kind::Remove(_)) => FeatureLevel::LIVE,
+    }
 }

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use super::export::{Field, Value};
-use super::{Feature, Proposal};
+use super::{Feature, Upkeep};
+use crate::answer::{Count, Id};
 use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -15,8 +16,8 @@ use crate::error_code::ErrorCode;
 use crate::ids::{RoomCode, check_text, check_user_name};
 use crate::level::FeatureLevel;
 use crate::rules::Role;
-use crate::shard::answers::Answer;
-use crate::shard::{Applied, Shard};
+use crate::shard::Core;
+use crate::shard::answers::Sender;
 use crate::wire::log::v1 as log;
 use log::{StoredWish, StoredWishList};
 
@@ -32,69 +33,36 @@ const ALL_WISHES_MAX: usize = 20_000;
 
 /// The wish lists, by host. An empty list stays, so that no id is used twice, and counts as one wish.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(in crate::shard) struct WishLists(OrdMap<String, Arc<StoredWishList>>);
-
-#[derive(Clone, Copy)]
-pub(in crate::shard) enum Change<'a> {
-    /// With the text of the wish.
-    Add(&'a log::ChangeParty, &'a str),
-    /// With the ids of the wishes.
-    Remove(&'a log::ChangeParty, &'a [u64]),
-}
+pub struct WishLists(OrdMap<String, Arc<StoredWishList>>);
 
 impl Feature for WishLists {
-    type Change<'a> = Change<'a>;
+    fn stored_since(&self) -> FeatureLevel {
+        FeatureLevel::DAILY
+    }
 
-    const STORED_SINCE: FeatureLevel = FeatureLevel::DAILY;
+    fn write(&self, snapshot: &mut log::ShardSnapshot) {
+        snapshot.wishes = self.0.values().map(|list| StoredWishList::clone(list)).collect();
+    }
 
-    fn level(change: Self::Change<'_>) -> FeatureLevel {
-        match change {
-            Change::Add(..) | Change::Remove(..) => FeatureLevel::DAILY,
+    fn read(&mut self, snapshot: &log::ShardSnapshot, _: &mut Upkeep<'_>) -> Result<(), Malformed> {
+        for list in &snapshot.wishes {
+            self.put(list.clone());
         }
-    }
-
-    fn apply(shard: &mut Shard, change: Self::Change<'_>, proposal: Proposal<'_>) -> Applied {
-        proposal.answer_once(shard, |shard, sender, _| {
-            let by = &sender.author;
-            check_user_name(by).map_err(Malformed::from)?;
-            match change {
-                Change::Add(party, text) => {
-                    check_text("a wish", TEXT_BYTES_MAX, text).map_err(Malformed::from)?;
-                    let host = host_for(shard, &party.room, by)?;
-                    shard.features.wishes.add(&host, text, by, party.now_unix)
-                }
-                Change::Remove(party, ids) => {
-                    if ids.len() > WISHES_MAX {
-                        return Err(Denial::Full("wishes in one request", WISHES_MAX).into());
-                    }
-                    let host = host_for(shard, &party.room, by)?;
-                    Ok(shard.features.wishes.remove(&host, ids, by))
-                }
-            }
-        })
-    }
-
-    fn write(shard: &Shard, snapshot: &mut log::ShardSnapshot) {
-        snapshot.wishes = shard.features.wishes.to_wire();
-    }
-
-    fn read(shard: &mut Shard, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
-        shard.features.wishes = Self::from_wire(&snapshot.wishes);
         Ok(())
     }
 
-    fn rename_or_forget(shard: &mut Shard, was: &Author, now: &Author) {
+    fn rename_or_forget(&mut self, was: &Author, now: &Author, _: &mut Upkeep<'_>) {
         if now.is_forgotten() {
-            shard.features.wishes.forget(&User::of(was));
+            self.forget(&User::of(was));
         }
     }
 
     /// Their own list, with the most wanted first, and what they have wished for.
-    fn export(shard: &Shard, user: &User) -> Vec<Field> {
+    fn export(&self, core: &Core, user: &User) -> Vec<Field> {
         let name = |person: &String| {
-            Value::text(User::parse(person).as_ref().map_or("", |user| shard.name_of(user)))
+            Value::text(User::parse(person).as_ref().map_or("", |user| core.name_of(user)))
         };
-        let mut list: Vec<_> = shard.wish_list(user).iter().collect();
+        let mut list: Vec<_> = self.wish_list(user).iter().collect();
         list.sort_by_key(|wish| Reverse(wish.by.len().max(1)));
         let list = list.into_iter().map(|wish| {
             Value::record([
@@ -104,7 +72,7 @@ impl Feature for WishLists {
                 ("added_unix", Value::Signed(wish.added_unix)),
             ])
         });
-        let own = shard.wishes_by(user).into_iter().map(|wish| {
+        let own = self.wishes_by(user).into_iter().map(|wish| {
             Value::record([
                 ("text", Value::text(&wish.text)),
                 ("added_unix", Value::Signed(wish.added_unix)),
@@ -114,44 +82,84 @@ impl Feature for WishLists {
     }
 }
 
-impl Shard {
+impl WishLists {
     /// A host's wish list, oldest first.
     pub fn wish_list(&self, host: &User) -> &[StoredWish] {
-        self.features.wishes.on_list_of(host)
+        let list = self.0.get(&host.to_string());
+        list.map(|list| list.wishes.as_slice()).unwrap_or_default()
     }
 
     /// What a person has wished for. Looks at all lists.
     pub fn wishes_by(&self, user: &User) -> Vec<&StoredWish> {
-        self.features.wishes.made_by(user)
-    }
-}
-
-impl WishLists {
-    fn on_list_of(&self, host: &User) -> &[StoredWish] {
-        self.0.get(&host.to_string()).map(|list| list.wishes.as_slice()).unwrap_or_default()
-    }
-
-    fn made_by(&self, user: &User) -> Vec<&StoredWish> {
         let person = user.to_string();
         let all = self.0.values().flat_map(|list| &list.wishes);
         all.filter(|wish| wish.by.contains(&person)).collect()
     }
 
     /// Answers with the id of the wish.
+    pub(in crate::shard) fn wish(
+        &mut self,
+        core: &Core,
+        party: &log::ChangeParty,
+        text: &str,
+        sender: &Sender,
+    ) -> Result<Id, Rejection> {
+        let by = &sender.author;
+        check_user_name(by).map_err(Malformed::from)?;
+        check_text("a wish", TEXT_BYTES_MAX, text).map_err(Malformed::from)?;
+
+        let host = self.host_for(core, &party.room, by)?;
+        self.add(&host, text, by, party.now_unix)
+    }
+
+    /// Answers with the number of wishes that have changed.
+    pub(in crate::shard) fn remove_wishes(
+        &mut self,
+        core: &Core,
+        party: &log::ChangeParty,
+        ids: &[u64],
+        sender: &Sender,
+    ) -> Result<Count, Rejection> {
+        let by = &sender.author;
+        check_user_name(by).map_err(Malformed::from)?;
+        if ids.len() > WISHES_MAX {
+            return Err(Denial::Full("wishes in one request", WISHES_MAX).into());
+        }
+
+        let host = self.host_for(core, &party.room, by)?;
+        Ok(self.remove(&host, ids, by))
+    }
+
+    /// Whose list a change is for: the owner of the room, or the sender if it names no room.
+    fn host_for(&self, core: &Core, room: &str, by: &Author) -> Result<User, Rejection> {
+        if room.is_empty() {
+            let is_guest = by.id().is_some_and(|id| core.is_guest(id));
+            if is_guest && self.wish_list(&User::of(by)).is_empty() {
+                return Err(Denial::NeedsAccount.into());
+            }
+            return Ok(User::of(by));
+        }
+        let code = &RoomCode::parse(room).map_err(Malformed::from)?;
+        core.expect_role(code, by, Role::Guest)?;
+        let message = "this room has no owner who could read a wish";
+        let owner = core.rooms[code].owner().map(User::of);
+        owner.ok_or_else(|| Rejection::other(ErrorCode::Invalid, message))
+    }
+
     fn add(
         &mut self,
         host: &User,
         text: &str,
         by: &Author,
         added_unix: i64,
-    ) -> Result<Answer, Rejection> {
+    ) -> Result<Id, Rejection> {
         let mut list = self.copy_of(host);
         let person = User::of(by).to_string();
         let known = list.wishes.iter().position(|wish| wish.text.eq_ignore_ascii_case(text));
         if let Some(wish) = known.map(|at| &list.wishes[at])
             && (wish.by.contains(&person) || wish.by.len() >= NAMES_MAX)
         {
-            return Ok(Answer::of(wish.id));
+            return Ok(Id(wish.id));
         }
         let own = list.wishes.iter().filter(|wish| wish.by.contains(&person)).count();
         if own >= OWN_WISHES_MAX && person != list.host {
@@ -166,17 +174,17 @@ impl WishLists {
             list.wishes.push(StoredWish { id, text, by: Vec::new(), added_unix });
         }
         list.wishes[at].by.push(person);
-        let answer = Answer::of(list.wishes[at].id);
+        let id = Id(list.wishes[at].id);
         self.put(list);
-        Ok(answer)
+        Ok(id)
     }
 
-    /// The host removes whole wishes, and others only their own name. Answers with the number of wishes that have changed.
-    fn remove(&mut self, host: &User, ids: &[u64], by: &Author) -> Answer {
+    /// The host removes whole wishes, and others only their own name.
+    fn remove(&mut self, host: &User, ids: &[u64], by: &Author) -> Count {
         let mut list = self.copy_of(host);
         let person = User::of(by).to_string();
         let is_host = person == list.host;
-        let mut removed = 0_u64;
+        let mut removed = 0;
         list.wishes.retain_mut(|wish| {
             if !(ids.contains(&wish.id) && (is_host || wish.by.contains(&person))) {
                 return true;
@@ -188,7 +196,7 @@ impl WishLists {
         if removed > 0 {
             self.put(list);
         }
-        Answer::of(removed)
+        Count(removed)
     }
 
     fn copy_of(&self, host: &User) -> StoredWishList {
@@ -223,32 +231,6 @@ impl WishLists {
             }
         }
     }
-
-    fn to_wire(&self) -> Vec<StoredWishList> {
-        self.0.values().map(|list| StoredWishList::clone(list)).collect()
-    }
-
-    fn from_wire(wire: &[StoredWishList]) -> Self {
-        let mut lists = Self::default();
-        wire.iter().for_each(|list| lists.put(list.clone()));
-        lists
-    }
-}
-
-/// Whose list a change is for: the owner of the room, or the sender if it names no room.
-fn host_for(shard: &Shard, room: &str, by: &Author) -> Result<User, Rejection> {
-    if room.is_empty() {
-        let is_guest = by.id().is_some_and(|id| shard.is_guest(id));
-        if is_guest && shard.wish_list(&User::of(by)).is_empty() {
-            return Err(Denial::NeedsAccount.into());
-        }
-        return Ok(User::of(by));
-    }
-    let code = &RoomCode::parse(room).map_err(Malformed::from)?;
-    shard.expect_role(code, by, Role::Guest)?;
-    let message = "this room has no owner who could read a wish";
-    let owner = shard.rooms[code].owner().map(User::of);
-    owner.ok_or_else(|| Rejection::other(ErrorCode::Invalid, message))
 }
 
 fn full(limit: usize, what: &str) -> Rejection {

@@ -2,35 +2,50 @@
 
 use std::collections::BTreeSet;
 
+use super::Catalog;
+use crate::answer::Count;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::TrackId;
 use crate::library::{Item, ItemId, ItemState};
-use crate::shard::answers::Answer;
-use crate::shard::{Applied, Shard, Times};
+use crate::shard::features::View;
+use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1::{self as log, CopyState};
 
-impl Shard {
+impl View<'_> {
     /// The track that plays an item, if a majority of the voters has one.
-    pub fn copy_of(&self, item: &Item) -> Option<TrackId> {
-        item.current_track().filter(|track| !self.is_lost(track) && !self.is_deferred(track))
+    pub(in crate::shard) fn copy_of(self, item: &Item) -> Option<TrackId> {
+        item.current_track().filter(|track| self.is_on_majority(track))
     }
 
     /// Whether an item can be played.
-    pub fn state_of(&self, item: &Item) -> ItemState {
+    pub(in crate::shard) fn state_of(self, item: &Item) -> ItemState {
         if self.copy_of(item).is_some() {
             return ItemState::Copied;
         }
-        match self.state_of_file(item) {
+        match self.core.state_of_file(item) {
             // It can be copied from the node that has it.
-            ItemState::Missing if item.track.is_some_and(|it| self.is_deferred(&it)) => {
+            ItemState::Missing
+                if item.track.is_some_and(|it| self.deferred.is_deferred(self.core, &it)) =>
+            {
                 ItemState::Indexed
             }
             state => state,
         }
     }
 
+    /// The songs of the library whose sound only their source has, and which a backup therefore lacks.
+    pub(in crate::shard) fn uncopied_count(self) -> usize {
+        self.core
+            .library
+            .items()
+            .filter(|item| !item.is_hidden && self.copy_of(item).is_none())
+            .count()
+    }
+}
+
+impl Core {
     fn state_of_file(&self, item: &Item) -> ItemState {
         match item.source.filter(|_| !item.is_missing).and_then(|id| self.library.source(id)) {
             Some(source) if source.is_online && !self.library.is_unreachable(item.id) => {
@@ -42,46 +57,66 @@ impl Shard {
     }
 
     /// What a track takes on each node, with its renditions.
-    pub fn stored_bytes(&self, track: &TrackId) -> u64 {
+    pub(in crate::shard) fn stored_bytes(&self, track: &TrackId) -> u64 {
         self.track(track)
             .map_or(0, |it| it.bytes + it.derived.iter().map(|made| made.bytes).sum::<u64>())
     }
 
     /// What counts towards the budget: the copies of songs from sources. Looks at all of them.
-    pub fn copied_bytes(&self) -> u64 {
+    pub(in crate::shard) fn copied_bytes(&self) -> u64 {
         let copies = self.library.copies().filter(|(_, item)| item.source.is_some());
         let tracks: BTreeSet<_> = copies.map(|(track, _)| track).collect();
         tracks.iter().map(|track| self.stored_bytes(track)).sum()
     }
 
-    /// The songs of the library whose sound only their source has, and which a backup therefore lacks.
-    pub fn uncopied_count(&self) -> usize {
-        self.library.items().filter(|item| !item.is_hidden && self.copy_of(item).is_none()).count()
-    }
-
     /// Whether an item's copy can be made again from its file, and no room needs it.
-    pub fn is_evictable(&self, item: &Item) -> bool {
+    pub(in crate::shard) fn is_evictable(&self, item: &Item) -> bool {
         self.state_of_file(item) == ItemState::Indexed
             && item.copy_state != CopyState::Moved
             && item.track.is_some_and(|track| self.uses.rooms_with(track).next().is_none())
     }
 
-    pub(super) fn set_copy(
-        &mut self,
-        copy: &log::SetCopy,
-        times: Times,
-    ) -> Result<Answer, Rejection> {
+    /// Clears a forgotten track from its items. Only items that do not pin it can still refer to it.
+    pub(in crate::shard) fn forget_copy(&mut self, track: TrackId) {
+        for id in self.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
+            self.edit_item(id, |item| item.track = None);
+        }
+    }
+
+    /// Whether a track is only a copy of files that can be read now, as far as the catalog knows.
+    pub(in crate::shard) fn is_replaceable(&self, track: TrackId) -> bool {
+        let mut items = self.library.items_of(track).peekable();
+        items.peek().is_some()
+            && items.all(|item| self.has_file(item, track) && self.is_online(item))
+            && !self.people.is_uploaded(track)
+            && !self.uses.is_clip(&track)
+    }
+
+    pub(in crate::shard) fn has_file(&self, item: &Item, track: TrackId) -> bool {
+        let has_source = item.source.is_some_and(|id| self.library.source(id).is_some());
+        has_source && !item.is_missing && !item.is_hidden && item.current_track() == Some(track)
+    }
+
+    fn is_online(&self, item: &Item) -> bool {
+        item.source.and_then(|id| self.library.source(id)).is_some_and(|source| source.is_online)
+            && !self.library.is_unreachable(item.id)
+    }
+}
+
+impl Catalog<'_> {
+    pub(super) fn set_copy(&mut self, copy: &log::SetCopy, times: Times) -> Result<(), Rejection> {
         let id = ItemId(copy.item);
         let track = TrackId::from_wire(&copy.track).map_err(Malformed::from)?;
-        let item = self.library.item(id).filter(|item| item.source.is_some() && !item.is_hidden);
+        let item =
+            self.core.library.item(id).filter(|item| item.source.is_some() && !item.is_hidden);
         if item.ok_or_else(|| Rejection::item_unknown(&id))?.details().fingerprint()
             != copy.fingerprint
         {
             return Err(file_changed());
         }
-        self.track(&track).ok_or(Rejection::TrackGone(track))?;
-        self.edit_item(id, |item| (item.track, item.used) = (Some(track), times.aged));
-        Ok(Answer::default())
+        self.core.track(&track).ok_or(Rejection::TrackGone(track))?;
+        self.core.edit_item(id, |item| (item.track, item.used) = (Some(track), times.aged));
+        Ok(())
     }
 
     /// As [`Self::set_copy`], for a track that has the whole sound of one version of the file.
@@ -89,19 +124,20 @@ impl Shard {
         &mut self,
         verified: &log::VerifiedCopy,
         times: Times,
-    ) -> Result<Answer, Rejection> {
+    ) -> Result<(), Rejection> {
         let copy = verified.copy.as_ref().ok_or(Malformed::Missing("the copy"))?;
         let id = ItemId(copy.item);
-        let old = self.library.item(id).cloned().ok_or_else(|| Rejection::item_unknown(&id))?;
+        let old =
+            self.core.library.item(id).cloned().ok_or_else(|| Rejection::item_unknown(&id))?;
         if old.details().file_version() != verified.file_version {
             return Err(file_changed());
         }
         self.set_copy(copy, times)?;
-        let is_same = self.library.item(id).is_some_and(|item| item.track == old.track);
+        let is_same = self.core.library.item(id).is_some_and(|item| item.track == old.track);
         if !is_same && old.copy_state == CopyState::Moved {
             self.set_aside(&old, &old);
         }
-        self.edit_item(id, |item| {
+        self.core.edit_item(id, |item| {
             item.copy_state = CopyState::Verified;
             if is_same {
                 item.used = old.used;
@@ -110,9 +146,9 @@ impl Shard {
             }
         });
         if !is_same && old.track.is_some() {
-            self.library.radio.features.remove(&old.id);
+            self.core.library.radio.features.remove(&old.id);
         }
-        Ok(Answer::default())
+        Ok(())
     }
 
     /// Answers with the number of copies that went.
@@ -121,26 +157,19 @@ impl Shard {
         evict: &log::EvictCopies,
         times: Times,
         applied: &mut Applied,
-    ) -> Answer {
-        let mut evicted = 0u64;
+    ) -> Count {
+        let mut evicted = 0;
         for id in evict.items.iter().copied().map(ItemId) {
-            let item = self.library.item(id).filter(|item| self.is_evictable(item));
+            let item = self.core.library.item(id).filter(|item| self.core.is_evictable(item));
             let Some(track) = item.and_then(|item| item.track) else { continue };
-            self.edit_item(id, |item| item.track = None);
+            self.core.edit_item(id, |item| item.track = None);
             evicted += 1;
             // Somebody who uploaded the same bytes was promised the usual time.
-            if !self.people.is_uploaded(track) {
-                applied.gone.extend(self.forget_unused(track, times.aged).gone);
+            if !self.core.people.is_uploaded(track) {
+                applied.gone.extend(self.core.forget_unused(self.deferred, track, times.aged).gone);
             }
         }
-        Answer::of(evicted)
-    }
-
-    /// Clears a forgotten track from its items. Only items that do not pin it can still refer to it.
-    pub(in crate::shard) fn forget_copy(&mut self, track: TrackId) {
-        for id in self.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
-            self.edit_item(id, |item| item.track = None);
-        }
+        Count(evicted)
     }
 }
 

@@ -3,14 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::Catalog;
 use crate::author::Author;
 use crate::event::{Entry, EventKind};
 use crate::ids::{RoomCode, TrackId};
 use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId};
-use crate::shard::{Applied, Shard, Times};
+use crate::shard::features::Rooms as _;
+use crate::shard::{Applied, Times};
 
-impl Shard {
+impl Catalog<'_> {
     /// Makes a change that may give these items other tags, and passes those on to the rooms that have queued them.
     pub(super) fn with_retags<T>(
         &mut self,
@@ -19,28 +21,29 @@ impl Shard {
         applied: &mut Applied,
         change: impl FnOnce(&mut Self) -> T,
     ) -> T {
-        if self.level < FeatureLevel::CONTROLS {
+        if self.core.level < FeatureLevel::CONTROLS {
             return change(self);
         }
         let mut before = BTreeMap::<TrackId, Vec<Arc<Item>>>::new();
         let mut rooms = BTreeSet::<RoomCode>::new();
-        for item in items.filter_map(|id| self.library.item(id)) {
+        for item in items.filter_map(|id| self.core.library.item(id)) {
             let Some(track) = item.track else { continue };
-            rooms.extend(self.uses.rooms_with(track).cloned());
+            rooms.extend(self.core.uses.rooms_with(track).cloned());
             before.entry(track).or_default().push(Arc::clone(item));
         }
         let changed = change(self);
         let times = times.without_lead();
         let by = Author::upkeep();
         for code in rooms {
-            let Some(room) = self.room(&code) else { continue };
+            let Some(room) = self.core.room(&code) else { continue };
             // The history is left out, because a guest may not see all of it.
             let queue = room.queue_at(times.effective_in(room));
             let retagged = |entry: &Entry| {
                 before.get(&entry.track)?.iter().find_map(|old| self.retagged_entry(entry, old))
             };
             let entries: Vec<Entry> = queue.iter().filter_map(retagged).collect();
-            let append = |entry| self.append(&code, EventKind::Retagged { entry }, &by, times);
+            let append =
+                |entry| self.room_editor().append(&code, EventKind::Retagged { entry }, &by, times);
             let events: Vec<_> = entries.into_iter().map(append).collect();
             if !events.is_empty() {
                 applied.events.push((code, events));
@@ -51,7 +54,7 @@ impl Shard {
 
     /// `None` if the tags are the same, the file has other audio now, or the entry has a title that `old` did not give it.
     fn retagged_entry(&self, entry: &Entry, old: &Item) -> Option<Entry> {
-        let new = self.library.item(old.id).filter(|new| new.track == old.track)?;
+        let new = self.core.library.item(old.id).filter(|new| new.track == old.track)?;
         let was = old.retagged(Arc::clone(&entry.song));
         let song = new.retagged(Arc::clone(&was));
         (was.title == entry.title && song != was).then(|| Entry { song, ..entry.clone() })

@@ -4,6 +4,8 @@ mod duplicates;
 mod files;
 mod folders;
 
+use super::Catalog;
+use crate::answer::{Id, Revised};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
@@ -11,65 +13,72 @@ use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, check_text};
 use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId, SOURCE_NAME_BYTES_MAX, SOURCES_MAX, Source, SourceId};
-use crate::shard::Shard;
-use crate::shard::answers::{Answer, Sender};
+use crate::shard::Core;
+use crate::shard::answers::Sender;
+use crate::shard::contexts::CoreEditor;
 use crate::wire::log::v1 as log;
 
-impl Shard {
-    /// Answers with the source's id.
-    pub(super) fn set_source(&mut self, set: &log::SetSource) -> Result<Answer, Rejection> {
+impl Catalog<'_> {
+    pub(super) fn set_source(&mut self, set: &log::SetSource) -> Result<SourceId, Rejection> {
         check_text("the name of a source", SOURCE_NAME_BYTES_MAX, &set.name)
             .map_err(Malformed::from)?;
-        let reader = self.library.source_named(&set.name).map_or(0, |(_, source)| source.node);
+        let reader = self.core.library.source_named(&set.name).map_or(0, |(_, source)| source.node);
         if let Some(expected) = set.if_node.filter(|node| *node != reader) {
             return Err(Rejection::Stale { number: expected, last: reader });
         }
-        let (id, source) = match self.library.source_named(&set.name) {
+        let (id, source) = match self.core.library.source_named(&set.name) {
             Some((id, source)) if !source.is_forgotten => (id, source.clone()),
-            _ if self.library.sources().count() >= SOURCES_MAX => {
+            _ if self.core.library.sources().count() >= SOURCES_MAX => {
                 return Err(Denial::Full("sources", SOURCES_MAX).into());
             }
             Some((id, source)) => (id, Source { is_forgotten: false, ..source.clone() }),
             None => {
                 // A folder that was not recognised as `NAME` becomes `NAME@2`, and may hold the same songs.
-                let namesake =
-                    set.name.split_once('@').and_then(|(name, _)| self.library.source_named(name));
+                let namesake = set
+                    .name
+                    .split_once('@')
+                    .and_then(|(name, _)| self.core.library.source_named(name));
                 let accounts = namesake.and_then(|(_, source)| source.accounts.clone());
                 let regions = namesake.map(|(_, it)| it.regions.clone()).unwrap_or_default();
-                self.library.last_source += 1;
+                self.core.library.last_source += 1;
                 (
-                    SourceId(self.library.last_source),
+                    SourceId(self.core.library.last_source),
                     Source { name: set.name.clone(), accounts, regions, ..Source::default() },
                 )
             }
         };
         let is_dropped = source.is_dropped && !set.online;
         let source = Source { is_dropped, is_restored: false, ..source };
-        self.put_source(id, Source { node: set.node, is_online: set.online, ..source });
-        Ok(Answer::of(id.0))
+        self.core.put_source(id, Source { node: set.node, is_online: set.online, ..source });
+        Ok(id)
     }
 
     /// Answers with the source's new count of batches, and the id of the first new item. The others follow it.
-    pub(super) fn index_files(&mut self, batch: &log::IndexFiles) -> Result<Answer, Rejection> {
-        let (id, source) = self.expect_source(batch.source)?;
+    pub(super) fn index_files(
+        &mut self,
+        batch: &log::IndexFiles,
+    ) -> Result<Revised<Id>, Rejection> {
+        let (id, source) = self.core.expect_source(batch.source)?;
         if source.batches != batch.batches {
             return Err(Rejection::Stale { number: batch.batches, last: source.batches });
         }
-        self.expect_space_for(batch.files.iter().filter(|file| file.item == 0).count())?;
+        self.core.expect_space_for(batch.files.iter().filter(|file| file.item == 0).count())?;
         let mut files = Vec::with_capacity(batch.files.len());
         for file in &batch.files {
             let details = file.details.as_ref().ok_or(Malformed::Missing("the details"))?;
             files.push((ItemId(file.item), details.to_stored()?));
         }
-        let answer =
-            Answer { revision: source.batches + 1, value: u64::from(self.library.last_item) + 1 };
-        self.put_source(id, Source { batches: answer.revision, ..source });
+        let answer = Revised {
+            revision: source.batches + 1,
+            value: Id(u64::from(self.core.library.last_item) + 1),
+        };
+        self.core.put_source(id, Source { batches: answer.revision, ..source });
         for missing in batch.missing.iter().copied().map(ItemId) {
-            if self.library.item(missing).is_some_and(|item| item.source == Some(id)) {
-                self.edit_item(missing, |item| item.is_missing = true);
+            if self.core.library.item(missing).is_some_and(|item| item.source == Some(id)) {
+                self.core.edit_item(missing, |item| item.is_missing = true);
             }
         }
-        let follows_folders = self.level >= FeatureLevel::HOUSEHOLD;
+        let follows_folders = self.core.level >= FeatureLevel::HOUSEHOLD;
         let copied = if follows_folders { self.arrivals_from_copied(batch) } else { 0 };
         for (item, details) in files {
             let mut found = Item { source: Some(id), ..Item::new(item, details, batch.now_unix) };
@@ -77,8 +86,8 @@ impl Shard {
                 found.restricted_by = batch.restricted_by.iter().copied().map(SourceId).collect();
             }
             if item.0 == 0 {
-                let id = self.next_item_id();
-                self.put_item(Item { id, ..found });
+                let id = self.core.next_item_id();
+                self.core.put_item(Item { id, ..found });
             } else if follows_folders {
                 self.follow_file(item, &found);
             } else {
@@ -100,10 +109,10 @@ impl Shard {
 
     /// Below [`FeatureLevel::HOUSEHOLD`], the item keeps its copy unless the fingerprint differs.
     fn take_over_file(&mut self, id: ItemId, found: &Item) {
-        if self.library.item(id).is_none_or(|item| item.source.is_none()) {
+        if self.core.library.item(id).is_none_or(|item| item.source.is_none()) {
             return;
         }
-        self.edit_item(id, |item| {
+        self.core.edit_item(id, |item| {
             let copy = item.track.filter(|_| item.details().sound() == found.details().sound());
             item.track = found.track.or(copy);
             item.is_explicit = found.is_explicit;
@@ -117,14 +126,15 @@ impl Shard {
     }
 
     fn merge(&mut self, keep: ItemId, drop: ItemId) {
-        let [Some(keep), Some(drop)] = [keep, drop].map(|id| self.library.item(id).cloned()) else {
+        let [Some(keep), Some(drop)] = [keep, drop].map(|id| self.core.library.item(id).cloned())
+        else {
             return;
         };
         if keep.id != drop.id && keep.is_missing && drop.source.is_some() {
             self.take_over_file(keep.id, &drop);
-            self.delete_item(drop.id);
-            self.library.item_aliases.insert(drop.id, keep.id);
-            self.merge_likes(keep.id, drop.id);
+            self.core.delete_item(drop.id);
+            self.core.library.item_aliases.insert(drop.id, keep.id);
+            self.playlists.merge_likes(&mut CoreEditor(self.core), keep.id, drop.id);
         }
     }
 
@@ -132,27 +142,28 @@ impl Shard {
         &mut self,
         change: &log::ConfigureLibrary,
         sender: &Sender,
-    ) -> Result<Answer, Rejection> {
+    ) -> Result<(), Rejection> {
         if !sender.operates {
             return Err(Denial::NeedsOperator.into());
         }
         if change.source != 0 {
             self.configure_source(change)?;
         }
-        self.library.copy_budget_bytes =
-            change.copy_budget_bytes.or(self.library.copy_budget_bytes);
-        self.library.revision += 1;
-        Ok(Answer::default())
+        self.core.library.copy_budget_bytes =
+            change.copy_budget_bytes.or(self.core.library.copy_budget_bytes);
+        self.core.library.revision += 1;
+        Ok(())
     }
 
     fn configure_source(&mut self, change: &log::ConfigureLibrary) -> Result<(), Rejection> {
-        let (id, mut source) = self.expect_source(change.source)?;
+        let (id, mut source) = self.core.expect_source(change.source)?;
         if change.forget && source.is_online {
             let message = "this source is online; restart its node without its --music or --subsonic flag first";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
         let limits = |item: &Item| item.source == Some(id) || item.restricted_by().contains(&id);
-        if source.is_forgotten && !change.forget && !self.library.items().any(|it| limits(it)) {
+        if source.is_forgotten && !change.forget && !self.core.library.items().any(|it| limits(it))
+        {
             let message =
                 "this source was renamed or forgotten; `jam library status` lists the sources";
             return Err(Rejection::other(ErrorCode::Invalid, message));
@@ -163,25 +174,27 @@ impl Shard {
             source.accounts = is_restricted.then_some(accounts);
         }
         source.copies_all = change.copy_all.unwrap_or(source.copies_all);
-        if change.forget && self.level >= FeatureLevel::HOUSEHOLD {
+        if change.forget && self.core.level >= FeatureLevel::HOUSEHOLD {
             self.forget_source(id, source);
             return Ok(());
         }
-        self.put_source(id, source);
-        let before = self.library.clone();
+        self.core.put_source(id, source);
+        let before = self.core.library.clone();
         let items = before.items().filter(|item| item.source == Some(id));
         if change.forget {
-            self.drop_mirrors(id);
-            items.for_each(|item| self.delete_item(item.id));
-            self.library.sources.remove(&id);
+            self.playlists.drop_mirrors(&mut CoreEditor(self.core), id);
+            items.for_each(|item| self.core.delete_item(item.id));
+            self.core.library.sources.remove(&id);
         } else if change.restore {
             items
                 .filter(|item| item.is_hidden)
-                .for_each(|item| self.edit_item(item.id, |it| it.is_hidden = false));
+                .for_each(|item| self.core.edit_item(item.id, |it| it.is_hidden = false));
         }
         Ok(())
     }
+}
 
+impl Core {
     pub(in crate::shard) fn expect_source(&self, id: u32) -> Result<(SourceId, Source), Rejection> {
         let source = self.library.source(SourceId(id)).ok_or(Malformed::Missing("the source"))?;
         Ok((SourceId(id), source.clone()))

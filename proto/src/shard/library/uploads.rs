@@ -1,5 +1,7 @@
 //! Uploads as items: shared in the library, held by playlists and likes, and removed.
 
+use super::Catalog;
+use crate::answer::Count;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -8,19 +10,19 @@ use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, TrackId};
 use crate::library::{Item, ItemId};
 use crate::people::Kind;
-use crate::shard::Shard;
-use crate::shard::answers::{Answer, Sender};
+use crate::shard::Core;
+use crate::shard::answers::Sender;
+use crate::shard::features::View;
 use crate::shard::uses::count_down;
 use crate::time::Flicks;
 use crate::wire::log::v1 as log;
 
-impl Shard {
-    /// Answers with the item's id.
+impl Catalog<'_> {
     pub(super) fn keep_upload(
         &mut self,
         keep: &log::KeepUpload,
         sender: &Sender,
-    ) -> Result<Answer, Rejection> {
+    ) -> Result<ItemId, Rejection> {
         let track = TrackId::from_wire(&keep.track).map_err(Malformed::from)?;
         let details =
             keep.details.as_ref().ok_or(Malformed::Missing("the details"))?.to_stored()?;
@@ -29,46 +31,29 @@ impl Shard {
         }
         // The item of somebody's episode stays theirs.
         let is_free = |item: &Item| item.details().spoken.is_none_or(|spoken| spoken.key == 0);
-        let known =
-            self.library.items_of(track).find(|it| it.source.is_none() && is_free(it)).cloned();
+        let known = self
+            .core
+            .library
+            .items_of(track)
+            .find(|it| it.source.is_none() && is_free(it))
+            .cloned();
         if let Some(shared) = known.as_ref().filter(|item| !item.is_hidden) {
-            return Ok(Answer::of(shared.id.0));
+            return Ok(shared.id);
         }
-        self.expect_uploader(sender, track)?;
+        self.view().expect_uploader(sender, track)?;
         let regions = known.as_ref().map(|item| item.regions.clone()).unwrap_or_default();
         let id = match known {
             Some(item) => item.id,
-            None => self.expect_space_for(1).map(|()| self.next_item_id())?,
+            None => self.core.expect_space_for(1).map(|()| self.core.next_item_id())?,
         };
         let uploader = Some(sender.key()).filter(|key| *key != Author::default());
-        self.put_item(Item {
+        self.core.put_item(Item {
             track: Some(track),
             uploader,
             regions,
             ..Item::new(id, details, keep.now_unix)
         });
-        Ok(Answer::of(id.0))
-    }
-
-    /// Uploads without a login have no recorded uploader, so anybody without a login may share those.
-    pub(in crate::shard) fn expect_uploader(
-        &self,
-        sender: &Sender,
-        track: TrackId,
-    ) -> Result<(), Rejection> {
-        let is_own = match sender.author.id().and_then(|id| self.people.get(id)) {
-            Some(person) => person.uploads.contains(&track),
-            None => {
-                let viewer = self.viewer(None, sender.operates, None);
-                !self.people.is_uploaded(track)
-                    && self.library.items_of(track).all(|item| viewer.sees_source(item.source))
-            }
-        };
-        if !is_own {
-            let message = "only its uploader may share a song; if you have the file, run `jam library add FILE` with a login";
-            return Err(Rejection::other(ErrorCode::Forbidden, message));
-        }
-        self.song(&track, "").map(drop).ok_or(Rejection::TrackGone(track))
+        Ok(id)
     }
 
     /// Hides the items, so that scans do not bring them back and playlists keep their titles. Answers with their number.
@@ -76,10 +61,10 @@ impl Shard {
         &mut self,
         remove: &log::RemoveItems,
         sender: &Sender,
-    ) -> Result<Answer, Rejection> {
-        let viewer = self.viewer(sender.author.id(), sender.operates, None).unlimited();
+    ) -> Result<Count, Rejection> {
+        let viewer = self.view().viewer(sender.author.id(), sender.operates, None).unlimited();
         for id in remove.items.iter().copied().map(ItemId) {
-            let item = self.library.item(id).filter(|item| viewer.sees(item));
+            let item = self.core.library.item(id).filter(|item| viewer.sees(item));
             if item.ok_or_else(|| Rejection::item_unknown(&id))?.uploader != Some(sender.key())
                 && !sender.operates
             {
@@ -90,15 +75,40 @@ impl Shard {
             }
         }
         for id in &remove.items {
-            self.edit_item(ItemId(*id), |item| {
+            self.core.edit_item(ItemId(*id), |item| {
                 item.is_hidden = true;
                 item.uploader = None;
                 item.track = item.track.filter(|_| item.source.is_none());
             });
         }
-        Ok(Answer::of(remove.items.len() as u64))
+        Ok(Count::of(remove.items.len()))
     }
+}
 
+impl View<'_> {
+    /// Uploads without a login have no recorded uploader, so anybody without a login may share those.
+    pub(in crate::shard) fn expect_uploader(
+        self,
+        sender: &Sender,
+        track: TrackId,
+    ) -> Result<(), Rejection> {
+        let is_own = match sender.author.id().and_then(|id| self.core.people.get(id)) {
+            Some(person) => person.uploads.contains(&track),
+            None => {
+                let viewer = self.viewer(None, sender.operates, None);
+                !self.core.people.is_uploaded(track)
+                    && self.core.library.items_of(track).all(|item| viewer.sees_source(item.source))
+            }
+        };
+        if !is_own {
+            let message = "only its uploader may share a song; if you have the file, run `jam library add FILE` with a login";
+            return Err(Rejection::other(ErrorCode::Forbidden, message));
+        }
+        self.song(&track, "").map(drop).ok_or(Rejection::TrackGone(track))
+    }
+}
+
+impl Core {
     /// The item of a queue entry's track. An upload that is not in the catalog gets a hidden item, which keeps its tags for good and its
     /// bytes only while it is held. The caller checks that the person may hear the track.
     pub(crate) fn item_for_track(

@@ -119,7 +119,11 @@ impl Home {
     }
 
     fn admitted_to(&self) -> Option<RoomCode> {
-        self.cluster.shard.borrowed_room(DeviceId([BOB; 16]), RUN).map(|(code, _)| code)
+        self.cluster
+            .shard
+            .speakers()
+            .borrowed_room(self.cluster.shard.core(), DeviceId([BOB; 16]), RUN)
+            .map(|(code, _)| code)
     }
 
     /// The speaker is back in Bob's list, and is asked to sound in his party.
@@ -190,10 +194,14 @@ fn only_the_speaker_itself_learns_the_borrowers_room() {
     let bob = PersonId([BOB; 16]);
     let code = carls_room().to_string();
     assert!(shard.may_enter(Some(bob), &carls_room()).is_err());
-    assert!(shard.borrowed_room(DeviceId([BOBS_PHONE; 16]), RUN).is_none());
-    assert!(shard.may_borrowed_hear(DeviceId([BOB; 16]), RUN, TRACK));
-    assert_eq!(shard.speaker_list_for(bob, &id(BOB), RUN).room, code);
-    for list in [home.list(BOB), shard.speaker_list_for(bob, &id(BOBS_PHONE), RUN)] {
+    assert!(
+        shard.speakers().borrowed_room(shard.core(), DeviceId([BOBS_PHONE; 16]), RUN).is_none()
+    );
+    assert!(shard.speakers().may_borrowed_hear(shard.core(), DeviceId([BOB; 16]), RUN, TRACK));
+    assert_eq!(shard.speakers().speaker_list_for(shard.core(), bob, &id(BOB), RUN).room, code);
+    for list in
+        [home.list(BOB), shard.speakers().speaker_list_for(shard.core(), bob, &id(BOBS_PHONE), RUN)]
+    {
         assert!(!format!("{list:?}").contains(&code), "{list:?}");
     }
     assert_eq!(home.seen_by(BOB).user, "Carl");
@@ -211,13 +219,20 @@ fn a_borrowed_speaker_knows_the_room_by_an_alias_that_is_new_for_each_loan() {
         home.cluster.now_secs += 1;
         home.does(CARL, home.send(&carls_room(), true));
         let shard = &home.cluster.shard;
-        let list = shard.speaker_list_for(PersonId([BOB; 16]), &id(BOB), RUN);
+        let list =
+            shard.speakers().speaker_list_for(shard.core(), PersonId([BOB; 16]), &id(BOB), RUN);
         assert!(!format!("{list:?}").contains(carls_room().as_str()), "{list:?}");
         assert_eq!(list.speakers.last().map(|row| &row.asked_room), Some(&list.room));
 
         let alias = RoomCode::parse(&list.room).expect("a code");
-        assert_eq!(shard.aliased_room(DeviceId([BOB; 16]), RUN, &alias), Some(carls_room()));
-        assert_eq!(shard.aliased_room(DeviceId([BOBS_PHONE; 16]), RUN, &alias), None);
+        assert_eq!(
+            shard.speakers().aliased_room(shard.core(), DeviceId([BOB; 16]), RUN, &alias),
+            Some(carls_room())
+        );
+        assert_eq!(
+            shard.speakers().aliased_room(shard.core(), DeviceId([BOBS_PHONE; 16]), RUN, &alias),
+            None
+        );
         aliases.push(alias);
         home.does(CARL, home.adjust(None, true));
     }
@@ -303,7 +318,7 @@ fn a_restart_ends_the_loan_and_keeps_the_shares() {
 fn the_owners_logout_or_deletion_ends_a_loan() {
     let mut home = Home::lent();
     home.cluster.grant(by(BOBS_PHONE), people_change::Kind::EndDevice(id(BOB)));
-    assert!(!home.cluster.shard.is_lent(&home.kitchen));
+    assert!(!home.cluster.shard.speakers().is_lent(home.cluster.shard.core(), &home.kitchen));
     home.cluster.grant(by(BOBS_PHONE), people_change::Kind::Forget(id(BOB)));
     assert!(home.list(CARL).speakers.is_empty() && home.list(CARL).house.is_empty());
     assert!(!home.is_playing(&carls_room()));
@@ -351,7 +366,13 @@ fn the_last_plays_still_belong_to_the_borrower() {
     let mut home = Home::lent();
     home.cluster.now_secs = 160;
     home.does(CARL, home.adjust(None, true));
-    let loan = home.cluster.shard.borrowed_time(DeviceId([BOB; 16]), RUN, &carls_room(), 150_000);
+    let loan = home.cluster.shard.speakers().borrowed_time(
+        home.cluster.shard.core(),
+        DeviceId([BOB; 16]),
+        RUN,
+        &carls_room(),
+        150_000,
+    );
     let (borrower, time) = loan.expect("it is remembered");
     let borrower = borrower.clone();
     assert_eq!((borrower.name(), time.start / 1000, time.end / 1000), ("Carl", 100, 160));

@@ -86,7 +86,8 @@ fn the_end_of_the_song_follows_a_skip() {
     bedroom.0.now_secs = 200;
     bedroom.0.does(BOB, Command::Skip { entry: EntryId(room_entry(&bedroom, 200)) });
     let now = SharedTime::from_millis(201_000);
-    let end = bedroom.0.shard.sleep_ends_at(PersonId([BOB; 16]), now);
+    let end =
+        bedroom.0.shard.speakers().sleep_ends_at(bedroom.0.shard.core(), PersonId([BOB; 16]), now);
     assert_eq!(end.map(SharedTime::as_millis), Some(800_000));
     bedroom.end_at(700);
     assert_eq!(bedroom.state(), (true, false, true));

@@ -58,12 +58,15 @@ impl Jam {
     }
 
     fn fired_unix(&self) -> i64 {
-        let schedule = self.shard.schedule(&code()).expect("a schedule");
+        let schedule = self.shard.schedules().schedule(&code()).expect("a schedule");
         schedule.times[0].time.as_ref().expect("a time").fired_unix
     }
 
     fn is_start_open(&self) -> bool {
-        self.shard.schedule(&code()).is_some_and(|schedule| schedule.open_start.is_some())
+        self.shard
+            .schedules()
+            .schedule(&code())
+            .is_some_and(|schedule| schedule.open_start.is_some())
     }
 
     fn history(&self) -> Vec<String> {

@@ -119,15 +119,22 @@ fn a_repeating_clip_is_queued_once_in_each_interval_and_kept_until_it_is_removed
     assert_eq!(jam.schedule(ANN, clip(1, Some(5)), 0), Err(ErrorCode::Invalid), "too long");
     assert_eq!(jam.schedule(ANN, clip(CLIP, Some(5)), 0), Ok(()));
     assert!(is_kept(&mut jam));
-    assert!(jam.shard.due_clips(jam.now).is_empty());
+    assert!(
+        jam.shard.schedules().due_clips(jam.shard.core(), jam.shard.evenings(), jam.now).is_empty()
+    );
 
     jam.now = jam.now + Flicks::from_secs(5 * 60);
-    assert_eq!(jam.shard.due_clips(jam.now), [(code(), 1)]);
+    assert_eq!(
+        jam.shard.schedules().due_clips(jam.shard.core(), jam.shard.evenings(), jam.now),
+        [(code(), 1)]
+    );
     for _ in 0..2 {
         assert_eq!(jam.schedule(NODE, Kind::PlayDueClip(1), 0), Ok(()));
     }
     assert_eq!(jam.queued(2), [CLIP, 3]);
-    assert!(jam.shard.due_clips(jam.now).is_empty());
+    assert!(
+        jam.shard.schedules().due_clips(jam.shard.core(), jam.shard.evenings(), jam.now).is_empty()
+    );
 
     assert_eq!(jam.schedule(ANN, Kind::Remove(1), 0), Ok(()));
     assert_eq!(jam.queued(1), [3]);
@@ -146,7 +153,13 @@ fn an_announcement_interrupts_a_station_and_waits_for_a_pipe() {
         }
 
         jam.now = jam.now + Flicks::from_secs(5 * 60);
-        assert_eq!(jam.shard.due_clips(jam.now).is_empty(), kind == "pipe");
+        assert_eq!(
+            jam.shard
+                .schedules()
+                .due_clips(jam.shard.core(), jam.shard.evenings(), jam.now)
+                .is_empty(),
+            kind == "pipe"
+        );
         assert_eq!(jam.schedule(NODE, Kind::PlayDueClip(1), 0), Ok(()));
         if kind == "station" {
             assert_eq!(jam.hear_request(), Some(CLIP));

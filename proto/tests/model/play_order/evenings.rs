@@ -90,7 +90,7 @@ fn a_song_that_waits_behind_a_station_counts_as_played_and_not_as_added() {
         // The song has not sounded again when this request comes.
         jam.does(DAN, Control::Request(vec![43], false));
         assert_eq!(jam.waiting_at(), (Some(43), Flicks::ZERO));
-        let deferred = jam.shard.deferred_song(&code()).map(|it| it.row.clone());
+        let deferred = jam.shard.live().deferred_song(&code()).map(|it| it.row.clone());
         assert_eq!(deferred, Some(jam.rows()[0].id.to_string()));
         jam.last_song(true);
 
@@ -243,7 +243,9 @@ fn a_played_song_names_its_request_or_its_list() {
     assert_eq!(jam.listen(3), [1, 151, 152]);
     let origins = |jam: &Jam| {
         let played = jam.room().history_at(jam.now);
-        let origins = played.iter().skip(1).map(|entry| jam.shard.origin_of(&code(), entry));
+        let origins = played.iter().skip(1).map(|entry| {
+            jam.shard.evenings().origin_of(jam.shard.core(), jam.shard.orders(), &code(), entry)
+        });
         origins.map(|origin| (origin.by, origin.list)).collect::<Vec<_>>()
     };
     let expected = [(format!("user-{CAT}"), String::new()), (String::new(), "Late".to_owned())];
@@ -278,5 +280,8 @@ fn a_song_that_previous_takes_from_an_earlier_list_is_no_request() {
     assert_eq!(jam.listen(1), [1]);
     let played = jam.room().history_at(jam.now).pop().expect("the song has ended");
     jam.does(CAT, Control::Request(vec![2], false));
-    assert_eq!(jam.shard.origin_of(&code(), &played).by, "");
+    assert_eq!(
+        jam.shard.evenings().origin_of(jam.shard.core(), jam.shard.orders(), &code(), &played).by,
+        ""
+    );
 }

@@ -65,10 +65,19 @@ impl Jam {
 
     /// Does what the leader does about the end of an interruption.
     fn end_interruptions(&mut self) {
-        for (_, at) in self.shard.ending_interruptions(self.now) {
+        for (_, at) in
+            self.shard.live().ending_interruptions(self.shard.view(), self.shard.orders(), self.now)
+        {
             assert_eq!(self.change_live(NODE, Change::EndInterruption(at.0)), Ok(()));
         }
-        assert_eq!(self.shard.ending_interruptions(self.now), []);
+        assert_eq!(
+            self.shard.live().ending_interruptions(
+                self.shard.view(),
+                self.shard.orders(),
+                self.now
+            ),
+            []
+        );
     }
 
     /// Plays the current song to its end, with a leader that looks a second before that.
@@ -130,8 +139,8 @@ fn only_a_dj_starts_live_sound_and_only_within_the_limits() {
     }
     jam.go_live(ANN, "pipe");
     assert_eq!(jam.change_live(CAT, Change::End(true)), Err(ErrorCode::NotAllowed));
-    assert!(jam.shard.is_live_sender(&code(), None, ANN));
-    assert!(!jam.shard.is_live_sender(&code(), None, DJS[1]));
+    assert!(jam.shard.live().is_live_sender(jam.shard.core(), &code(), None, ANN));
+    assert!(!jam.shard.live().is_live_sender(jam.shard.core(), &code(), None, DJS[1]));
 
     let change = log::LibraryChange { caller: None, kind: Some(change(Change::End(true))) };
     assert_eq!(needed(&Op::Library(Box::new(change))), FeatureLevel(17));
@@ -145,12 +154,12 @@ fn pause_holds_live_sound_and_play_returns_to_the_present() {
     assert_eq!(jam.send(ANN, seek), Err(ErrorCode::Invalid));
     let back = Command::Back { entry: jam.entry() };
     assert_eq!(jam.send(ANN, back), Err(ErrorCode::Invalid));
-    assert_eq!(jam.shard.stations_to_fetch()[0].url, URL);
+    assert_eq!(jam.shard.live().stations_to_fetch(jam.shard.core())[0].url, URL);
 
     assert_eq!(jam.send(ANN, Command::Pause { entry: None }), Ok(()));
     jam.does(CAT, Control::Request(vec![42], false));
     assert_eq!(jam.live_hold(), Some(Hold::Paused));
-    assert_eq!(jam.shard.stations_to_fetch(), []);
+    assert_eq!(jam.shard.live().stations_to_fetch(jam.shard.core()), []);
 
     jam.now = jam.now + MINUTE;
     assert_eq!(jam.send(ANN, Command::Play { entry: None }), Ok(()));
@@ -173,7 +182,7 @@ fn new_requests_interrupt_a_station_which_resumes_at_their_last_frame() {
         jam.does(DAN, Control::Request(vec![42], false));
         jam.does(CAT, Control::Request(vec![43, 44], false));
         assert_eq!(jam.live_hold(), Some(Hold::Interrupted));
-        assert_eq!(jam.shard.stations_to_fetch().len(), 1);
+        assert_eq!(jam.shard.live().stations_to_fetch(jam.shard.core()).len(), 1);
         assert_eq!([(); 3].map(|()| jam.hear_request()), [42, 43, 44].map(Some));
 
         let live = jam.room().live().expect("the station");
@@ -289,7 +298,7 @@ fn only_a_station_is_held_when_nobody_listens() {
         let revision = jam.room().revision().0;
         jam.apply(Op::PauseUnheard(log::PauseUnheard { room: code().to_string(), revision }));
         assert_eq!(jam.live_hold(), hold);
-        assert_eq!(jam.shard.stations_to_fetch(), []);
+        assert_eq!(jam.shard.live().stations_to_fetch(jam.shard.core()), []);
     }
 }
 

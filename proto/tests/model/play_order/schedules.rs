@@ -76,7 +76,7 @@ impl Jam {
     }
 
     pub fn misses(&self) -> Vec<String> {
-        let misses = &self.shard.schedule(&code()).expect("a schedule").misses;
+        let misses = &self.shard.schedules().schedule(&code()).expect("a schedule").misses;
         misses.iter().map(|miss| miss.reason.clone()).collect()
     }
 }
@@ -165,7 +165,10 @@ fn a_time_starts_a_saved_station_also_after_the_last_song() {
         assert_eq!(jam.ask(ANN, Library::ChangeStations(log::ChangeStations { kind })), Ok(()));
 
         assert_eq!(jam.fire(0), Ok(()));
-        assert_eq!(jam.shard.stations_to_fetch()[0].url, "http://radio.example/jazz");
+        assert_eq!(
+            jam.shard.live().stations_to_fetch(jam.shard.core())[0].url,
+            "http://radio.example/jazz"
+        );
         assert_eq!(jam.live_hold(), None);
         assert!(jam.misses().is_empty());
     }

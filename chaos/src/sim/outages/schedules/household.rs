@@ -46,7 +46,8 @@ fn play(seed: u64, case: &Case) -> Result<Start> {
     }
     run.pass_until(run.secs() + SETTLE_SECS)?;
 
-    let schedule = run.state.schedule(&run.home.room).context("the schedule is gone")?;
+    let schedule =
+        run.state.schedules().schedule(&run.home.room).context("the schedule is gone")?;
     Ok(Start {
         can_be_heard: case.can_be_heard(),
         speaker_there: case.speaker_returns.unwrap_or(0.0),

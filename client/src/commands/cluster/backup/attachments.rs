@@ -59,7 +59,10 @@ pub(in crate::commands) fn irreplaceable(state: &State) -> Vec<ContentHash> {
 /// How many of the files that a backup lacks must stop it. It can do without what its node makes again, and without the deferred
 /// copies of a machine that is off, which were never acknowledged.
 pub(super) fn count_required(state: &State, lacking: &[(ContentHash, u64)]) -> usize {
-    let deferred = state.shard.tracks().filter(|(id, _)| !state.shard.is_essential(**id));
+    let deferred = state
+        .shard
+        .tracks()
+        .filter(|(id, _)| !state.shard.deferred_tracks().is_essential(state.shard.core(), **id));
     let optional: BTreeSet<_> = deferred.flat_map(|(id, track)| files_of(*id, track)).collect();
     let kept: BTreeSet<_> = irreplaceable(state).into_iter().collect();
     lacking.iter().filter(|(id, _)| kept.contains(id) && !optional.contains(id)).count()

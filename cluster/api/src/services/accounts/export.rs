@@ -50,7 +50,7 @@ pub(super) fn of(
     };
     if request.with_rooms {
         add_rooms(&mut reply, state, &author);
-        reply.play_queue = state.play_queue_of(&User::of(&author)).cloned();
+        reply.play_queue = state.playlists().play_queue_of(&User::of(&author)).cloned();
     }
     Ok(reply)
 }
@@ -83,7 +83,7 @@ fn add_rooms(reply: &mut MeReply, state: &Shard, author: &Author) {
 
 /// The titles of a person's requests that have no queue entry yet.
 fn unqueued_requests(state: &Shard, room: &Room, author: &Author) -> Vec<String> {
-    let Some(order) = state.stored_order(room.code()) else { return Vec::new() };
+    let Some(order) = state.orders().stored_order(room.code()) else { return Vec::new() };
     let queued: BTreeSet<_> = room.added_by(author).filter_map(|it| order.row_of(it.id)).collect();
     let own = order.requests.iter().filter(|row| row.by == *author && !queued.contains(&row.id));
     own.filter_map(|row| Some(state.library().item(row.item?)?.details().title)).collect()

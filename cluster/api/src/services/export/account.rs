@@ -35,7 +35,7 @@ impl ExportService {
         let state = self.changes.read().await;
         let whose = User::new(who.person(), &caller.name);
         let account = if who.is_guest()? { None } else { who.person() };
-        let speakers = account.map(|person| state.speaker_list(person));
+        let speakers = account.map(|person| state.speakers().speaker_list(state.core(), person));
         let name = user();
         let identity = account.and_then(|person| state.people().identity_of(person));
         let identity = identity.map(|it| json!({"issuer": it.issuer, "subject": it.subject}));

@@ -99,7 +99,7 @@ impl Job for AnnounceSongs {
 }
 
 fn heard_by(state: &Shard, person: PersonId, now: SharedTime) -> Option<(RoomCode, Entry)> {
-    let list = state.speaker_list(person);
+    let list = state.speakers().speaker_list(state.core(), person);
     let mut sounding = list.speakers.iter().filter(|it| it.sounds && it.room == list.room);
     sounding.find(|it| !it.muted && it.volume > 0)?;
     let code = RoomCode::parse(&list.room).ok()?;
@@ -110,7 +110,7 @@ fn heard_by(state: &Shard, person: PersonId, now: SharedTime) -> Option<(RoomCod
 
 fn listen_of_entry(state: &Shard, entry: &Entry) -> Option<Listen> {
     if let Some(item) = state.library().items_of(entry.track).min_by_key(|item| item.is_hidden) {
-        return state.listen_of(item.id);
+        return state.scrobbling().listen_of(state.core(), item.id);
     }
     // An upload gets its item with its first play.
     let track = state.track(&entry.track)?;

@@ -40,10 +40,11 @@ pub(super) fn queued_by(op: &Op, state: &Shard) -> Option<TrackId> {
         Kind::Enqueue(enqueue) => TrackId::from_wire(&enqueue.track).ok()?,
         Kind::Back(_) => {
             let code = RoomCode::parse(&command.room).ok()?;
-            let room = state.room(&code).filter(|_| state.stored_order(&code).is_none())?;
+            let room =
+                state.room(&code).filter(|_| state.orders().stored_order(&code).is_none())?;
             room.history_at(state.last_stamp().max(room.last_effective())).pop()?.track
         }
         _ => return None,
     };
-    state.is_deferred(&track).then_some(track)
+    state.deferred_tracks().is_deferred(state.core(), &track).then_some(track)
 }

@@ -68,7 +68,9 @@ impl DeferCopies {
         let (members, lost) = (self.blobs.keepers(), self.blobs.lost());
         let mut known: BTreeMap<_, _> =
             self.nodes.drain(..).map(|node| (node.member.id, node.inventory)).collect();
-        if members.iter().all(|it| it.voter) && state.deferred().next().is_none() && lost.is_empty()
+        if members.iter().all(|it| it.voter)
+            && state.deferred_tracks().iter(state.core()).next().is_none()
+            && lost.is_empty()
         {
             return Ok(());
         }
@@ -150,9 +152,11 @@ impl Plan {
             let holders = holders_of(state, track, nodes);
             let mut learners = nodes.iter().filter(|node| node.answers && !node.member.voter);
             let delays_vote = learners.any(|node| !holders.contains(&node.member.id));
-            if !state.is_deferred(&track) {
+            if !state.deferred_tracks().is_deferred(state.core(), &track) {
                 let is_lost = lost.binary_search(&track.into()).is_ok();
-                if (delays_vote || is_lost) && state.may_defer(track, now) {
+                if (delays_vote || is_lost)
+                    && state.deferred_tracks().may_defer(state.core(), track, now)
+                {
                     plan.defer.push(track);
                 }
             } else if 2 * voters().filter(|id| holders.contains(id)).count() > voters().count()

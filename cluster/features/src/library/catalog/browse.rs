@@ -97,7 +97,7 @@ fn readable_id(state: &Shard, user: &User, id: &str) -> Result<Option<String>, A
         return Ok(state.playlists().likes_of(user).map(|likes| likes.id.to_string()));
     }
     if let Some(Selection::Playlist(id)) = Selection::parse(id) {
-        state.playlist_for(user, id)?;
+        state.playlists().playlist_for(state.view(), user, id)?;
     }
     Ok(Some(id.to_owned()))
 }
@@ -130,7 +130,7 @@ fn duplicates(
     let Some(Selection::Playlist(playlist)) = Selection::parse(&asked.playlist) else {
         return Err(ApiError::Invalid("`playlist` must be the id of a playlist".to_owned()));
     };
-    let entries = state.playlist_for(&user, playlist)?.entries.iter();
+    let entries = state.playlists().playlist_for(state.view(), &user, playlist)?.entries.iter();
     let items = entries.filter_map(|entry| state.item_for(viewer, entry.item).ok());
     let present: BTreeSet<u32> = items.map(|item| library.song_key(item.id)).collect();
     let is_present = |id: ItemId| present.contains(&library.song_key(id));

@@ -43,7 +43,9 @@ pub(super) fn extras(
         extras.extend(tracks.into_iter().filter_map(|id| Some(rows::track(id, state.track(&id)?))));
     }
     if wants("playlist") {
-        let lists = state.playlists_listed_for(&User::new(viewer.person(), &request.user));
+        let lists = state
+            .playlists()
+            .playlists_listed_for(state.view(), &User::new(viewer.person(), &request.user));
         extras.extend(lists.iter().map(|list| rows::playlist(state, viewer, list)));
     }
     if wants("podcast") {
@@ -79,7 +81,9 @@ pub fn known_to<'a>(
     let rooms = here.into_iter().chain(shard.rooms_shown_to(person).map(|(_, room)| room));
     let queued = rooms.flat_map(move |room| {
         let played = room.history().rev();
-        let seen = played.filter(move |it| !shard.is_before_arrival(person, room.code(), it.id));
+        let seen = played.filter(move |it| {
+            !shard.guest_access().is_before_arrival(shard.core(), person, room.code(), it.id)
+        });
         let played = seen.filter_map(song_track);
         let queue = room.queue_at(room.last_effective());
         played.chain(queue.into_iter().filter_map(|entry| song_track(&entry)))

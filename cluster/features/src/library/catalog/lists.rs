@@ -79,7 +79,7 @@ impl Lists {
         let sorted = self.sorted(state, viewer, &person, query, page.start == 0);
         let generation = self.generation(state.library());
         let playlist = match query.contents.within {
-            Selection::Playlist(id) => state.playlist_seen_by(viewer, id),
+            Selection::Playlist(id) => state.playlists().playlist_seen_by(state.view(), viewer, id),
             _ => None,
         };
         let entries = sorted.rows.iter().skip(page.start).take(page.len()).filter_map(|it| {

@@ -78,11 +78,11 @@ impl Job for FillOrders {
         if self.library.1.elapsed() >= LIBRARY_INTERVAL {
             self.library = (self.queueing.members.generation(state.library()), Instant::now());
         }
-        let codes = state.ordered_rooms();
+        let codes = state.orders().ordered_rooms(state.core());
         self.rooms.retain(|code, _| codes.contains(code));
         for room in codes.into_iter().filter_map(|code| state.room(code)) {
             let (code, heard) = (room.code(), room.at(now).entry.map(|entry| entry.id));
-            let list = state.stored_order(code).and_then(|order| order.list());
+            let list = state.orders().stored_order(code).and_then(|order| order.list());
             let playlist = list.map_or(0, |list| playlist_revision(&state, code, list));
             let inputs =
                 Inputs { room: (room.revision(), heard), songs: (self.library.0, playlist) };
@@ -198,10 +198,16 @@ impl Filling {
     }
 
     fn new_excerpt(&self, state: &Shard) -> Option<Excerpt> {
-        let order = state.order_at(&self.room, self.queueing.changes.clock.now())?;
+        let order =
+            state.orders().order_at(state.view(), &self.room, self.queueing.changes.clock.now())?;
         let list = order.list()?;
         let members = self.queueing.members.of(state, &self.room, list, list.seed == 0);
-        let whole = state.whole_list(list, &members, self.only_copied && list.seed != 0);
+        let whole = state.orders().whole_list(
+            state.view(),
+            list,
+            &members,
+            self.only_copied && list.seed != 0,
+        );
         let (new, old) = (order.excerpt(&whole, &[]), list.to_excerpt());
         let total = if self.recounts { old.total } else { new.total };
         (new != Excerpt { version: new.version, total, ..old }).then_some(new)
@@ -212,7 +218,7 @@ impl Filling {
         let Self { queueing: Queueing { changes, members, .. }, room, generation, .. } =
             self.clone();
         let state = changes.group.read(Shard::clone);
-        let list = state.stored_order(&room).and_then(|order| order.list()).cloned();
+        let list = state.orders().stored_order(&room).and_then(|order| order.list()).cloned();
         if let Some(list) = list.filter(|list| list.seed != 0)
             && members.generation(state.library()) == generation
         {

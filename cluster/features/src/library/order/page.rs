@@ -44,7 +44,7 @@ impl View {
         user: User,
         now: SharedTime,
     ) -> Result<Self, ApiError> {
-        let found = state.room(code).cloned().zip(state.order_at(code, now));
+        let found = state.room(code).cloned().zip(state.orders().order_at(state.view(), code, now));
         let (room, order) = found.ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
         let mut queue = room.queue_at(now.max(room.last_effective())).into_iter();
         let heard = queue.next().filter(|_| !order.is_switching());
@@ -63,7 +63,7 @@ impl View {
         };
         // In a plain queue, repeat suspends turns.
         let has_turns =
-            self.state.stored_order(code).is_some() || self.room.repeat() == Repeat::Off;
+            self.state.orders().stored_order(code).is_some() || self.room.repeat() == Repeat::Off;
         let rounds = if has_turns { order.rounds() } else { BTreeMap::new() };
         let timed = order.requests.len() + TIMED_MAX;
         let earlier = (0..range.start).take_while(|_| range.start < timed).map_while(row_at);
@@ -80,7 +80,7 @@ impl View {
             Some(shown)
         });
         let station = self.state.library().radio().room(code).and_then(|it| it.station.as_ref());
-        let schedule = self.state.schedule(code);
+        let schedule = self.state.schedules().schedule(code);
         let own_schedule = schedule.filter(|_| self.may_schedule());
         OrderPage {
             revision: self.room.revision().0,
@@ -91,11 +91,11 @@ impl View {
             picks: order.picks.len() as u32,
             list: whole.map(|list| describe(list, rows::list_title(&self.state, code, list))),
             radio: station.map(|station| station.title.clone()).unwrap_or_default(),
-            can_undo_clear: self.state.can_undo_clear(code),
+            can_undo_clear: self.state.evenings().can_undo_clear(self.state.orders(), code),
             can_restore_requests: self.state.owns_requests(),
             can_restore_lists: self.state.level() >= FeatureLevel::CONTROLS,
             removed: removed::requests_of(&self.state, code, &self.user),
-            requests_closed: self.state.are_requests_closed(code),
+            requests_closed: self.state.evenings().are_requests_closed(code),
             wall_text: schedule.map(|it| it.wall_text.clone()).unwrap_or_default(),
             missed_times: own_schedule.map_or(0, |it| it.misses.len() as u32),
             last_miss: own_schedule.and_then(|it| it.misses.last().cloned()),
@@ -106,9 +106,18 @@ impl View {
     /// The origins of the history, of which a guest sees only what followed their arrival.
     pub fn played(&self) -> Vec<PlayedEntry> {
         let code = self.room.code();
-        let Some(room) = self.state.room_seen_by(self.user.id(), code) else { return Vec::new() };
+        let Some(room) =
+            self.state.guest_access().room_seen_by(self.state.core(), self.user.id(), code)
+        else {
+            return Vec::new();
+        };
         let with_origin = |entry: &Entry| {
-            let origin = self.state.origin_of(code, entry);
+            let origin = self.state.evenings().origin_of(
+                self.state.core(),
+                self.state.orders(),
+                code,
+                entry,
+            );
             PlayedEntry { entry: entry.id.0, requested: !origin.by.is_empty(), list: origin.list }
         };
         room.history_at(self.now.max(room.last_effective())).iter().map(with_origin).collect()
@@ -116,7 +125,7 @@ impl View {
 
     fn may_schedule(&self) -> bool {
         let author = Author::new(self.user.id(), self.state.name_of(&self.user));
-        self.state.may_schedule(self.room.code(), &author).is_ok()
+        self.state.schedules().may_schedule(self.state.core(), self.room.code(), &author).is_ok()
     }
 
     pub fn entry_of(&self, row: &Row) -> Option<&Entry> {
@@ -149,8 +158,8 @@ impl View {
         let group = self.order.groups.iter().find(|group| group.id == row.group);
         // A plain queue does not keep the order in which its songs were requested.
         let can_move_back = self.state.level() >= FeatureLevel::CONTROLS
-            && self.state.stored_order(self.room.code()).is_some();
-        let deferred = self.state.deferred_song(self.room.code());
+            && self.state.orders().stored_order(self.room.code()).is_some();
+        let deferred = self.state.live().deferred_song(self.room.code());
         let resumes = deferred.zip(entry).is_some_and(|(song, entry)| {
             song.row == row.id.to_string() && song.track == entry.track.to_wire()
         });

@@ -42,7 +42,7 @@ impl Recent {
         let known = self.0.iter().position(|it| it.room == *code).and_then(|at| self.0.remove(at));
         let known = known.filter(|it| Arc::ptr_eq(&it.members, &members) && it.inputs == inputs);
         self.0.push_front(known.unwrap_or_else(|| {
-            let whole = state.whole_list(list, &members, false);
+            let whole = state.orders().whole_list(state.view(), list, &members, false);
             Rest { slots: order.next_in(&whole), whole, room: code.clone(), inputs, members }
         }));
         self.0.truncate(ROOMS_MAX);

@@ -16,7 +16,7 @@ pub fn requests_of(shard: &Shard, code: &RoomCode, user: &User) -> Vec<RemovedRe
             by: by.to_string(),
         })
     };
-    shard.removed_requests(code).iter().filter_map(describe).collect()
+    shard.orders().removed_requests(code).iter().filter_map(describe).collect()
 }
 
 fn title(shard: &Shard, row: &Row) -> String {

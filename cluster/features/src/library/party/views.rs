@@ -21,7 +21,9 @@ pub(super) fn recap(
     user: &User,
     code: &RoomCode,
 ) -> Result<Option<Recap>, ApiError> {
-    let Some((recap, seen)) = state.recap_seen_by(user, code)? else { return Ok(None) };
+    let Some((recap, seen)) = state.evenings().recap_seen_by(state.view(), user, code)? else {
+        return Ok(None);
+    };
     let person = user.to_string();
     let show = |song: &SetListSong| RecapSong {
         song: Some(row(state, viewer, user, song)),
@@ -62,7 +64,7 @@ fn row(state: &Shard, viewer: &Viewer, user: &User, song: &SetListSong) -> Row {
 
 /// The most wanted come first.
 pub(super) fn wishes(state: &Shard, host: &User) -> Vec<Wish> {
-    let all = state.wish_list(host).iter().map(|wish| Wish {
+    let all = state.wishes().wish_list(host).iter().map(|wish| Wish {
         id: wish.id,
         text: wish.text.clone(),
         by: wish.by.iter().map(|person| name(state, person)).collect(),

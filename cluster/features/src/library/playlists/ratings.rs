@@ -22,7 +22,7 @@ impl Change for wire::RateRequest {
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
         expect_level(reader, "rate")?;
-        let ratings = reader.state.ratings_of(&reader.user);
+        let ratings = reader.state.playlists().ratings_of(reader.state.core(), &reader.user);
         let id = rated(reader, &ratings, &self.id)?.to_string();
         Ok((PlaylistId(0), Kind::Rate(SetRating { id, rating: self.rating })))
     }
@@ -45,7 +45,7 @@ pub(super) fn list(
     asked: wire::ListRatingsRequest,
 ) -> Result<wire::RatingListing, ApiError> {
     expect_one_page(asked.ids.len())?;
-    let ratings = reader.state.ratings_of(&reader.user);
+    let ratings = reader.state.playlists().ratings_of(reader.state.core(), &reader.user);
     let all: Vec<Subject> = if asked.ids.is_empty() {
         ratings.subjects().into_iter().collect()
     } else {

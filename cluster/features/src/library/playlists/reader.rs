@@ -49,7 +49,11 @@ impl Reader {
             let empty = || Arc::new(Playlist::empty_likes(PlaylistId(0), self.user.clone(), 0));
             return Ok(self.state.playlists().likes_of(&self.user).cloned().unwrap_or_else(empty));
         }
-        Ok(self.state.playlist_for(&self.user, playlist_id(id)?)?.clone())
+        Ok(self
+            .state
+            .playlists()
+            .playlist_for(self.state.view(), &self.user, playlist_id(id)?)?
+            .clone())
     }
 
     /// A person by id or by name. Only a caller without a login can name somebody without one, since a typo would let anybody in.
@@ -96,8 +100,8 @@ impl Reader {
         asked: wire::ListPlaylistsRequest,
     ) -> Result<wire::PlaylistListing, ApiError> {
         let mut lists = match asked.public {
-            true => self.state.playlists_listed_for(&self.user),
-            false => self.state.playlists_shown_to(&self.user),
+            true => self.state.playlists().playlists_listed_for(self.state.view(), &self.user),
+            false => self.state.playlists().playlists_shown_to(self.state.view(), &self.user),
         };
         if !asked.owner.is_empty() {
             let owner = self.person(&asked.owner)?;

@@ -34,7 +34,8 @@ pub(super) fn of(
     reader.state.may_enter(reader.user.id(), &code)?;
     let room = reader
         .state
-        .room_seen_by(reader.user.id(), &code)
+        .guest_access()
+        .room_seen_by(reader.state.core(), reader.user.id(), &code)
         .ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
     let now = now.max(room.last_effective());
     let mut songs = SongList { room: code.to_string(), ..SongList::default() };
@@ -42,7 +43,12 @@ pub(super) fn of(
         let sounding = room.at(now);
         let begun = sounding.entry.filter(|_| sounding.playing || sounding.position > Flicks::ZERO);
         songs.entries = song_ids(room.history_at(now).into_iter().chain(begun));
-        let mut plays = reader.state.plays_seen_by(reader.user.id(), &code);
+        let mut plays = reader.state.guest_access().plays_seen_by(
+            reader.state.core(),
+            reader.state.plays(),
+            reader.user.id(),
+            &code,
+        );
         plays.retain(|play| play.entry != 0);
         let older = fit_to_evening(
             &mut songs.entries,
@@ -78,7 +84,10 @@ pub(super) fn count(reader: &Reader, room: &str, now: SharedTime) -> usize {
 /// The item and the queued track of each song from the current one on. `None`: the room has only its queue.
 fn ordered_rows(reader: &Reader, code: &RoomCode, now: SharedTime) -> Option<Vec<Song>> {
     let (state, room) = (&reader.state, reader.state.room(code)?);
-    let order = state.stored_order(code).and_then(|_| state.order_at(code, now))?;
+    let order = state
+        .orders()
+        .stored_order(code)
+        .and_then(|_| state.orders().order_at(state.view(), code, now))?;
     let queue = room.queue_at(now.max(room.last_effective()));
     let tracks: BTreeMap<_, _> = queue.iter().map(|it| (order.row_of(it.id), it.track)).collect();
     let song = |row: &Row| (row.item, tracks.get(&Some(row.id)).copied());

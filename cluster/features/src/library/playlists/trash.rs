@@ -49,7 +49,8 @@ impl PlaylistService {
 
         let mut edit = wire::PlaylistEdit { revision: answer.revision, ..Default::default() };
         if let Ok(id) = playlist_id(&playlist) {
-            edit.restorable = reader.state.deleted_playlist_for(&reader.user, id).is_ok();
+            edit.restorable =
+                reader.state.playlists().deleted_playlist_for(&reader.user, id).is_ok();
             edit.weekly_times = count_weekly_times(&reader, id);
         }
         Ok(Response::new(edit))
@@ -109,7 +110,10 @@ fn show_deleted(
     reader: &Reader,
     asked: wire::ShowPlaylistRequest,
 ) -> Result<wire::PlaylistPage, ApiError> {
-    let list = reader.state.deleted_playlist_for(&reader.user, playlist_id(&asked.playlist)?)?;
+    let list = reader
+        .state
+        .playlists()
+        .deleted_playlist_for(&reader.user, playlist_id(&asked.playlist)?)?;
     Ok(reader.page(list, &asked))
 }
 
@@ -117,7 +121,7 @@ fn show_deleted(
 fn count_weekly_times(reader: &Reader, id: PlaylistId) -> u32 {
     let caller = reader.user.to_string();
     let playlist = id.to_string();
-    let all = reader.state.schedules().flat_map(|(_, schedule)| &schedule.times);
+    let all = reader.state.schedules().iter().flat_map(|(_, schedule)| &schedule.times);
     let own = all.filter(|stored| stored.by == caller).filter_map(|stored| stored.time.as_ref());
     own.filter(|time| !time.off && time.list == playlist).count() as u32
 }

@@ -15,7 +15,7 @@ pub(super) fn describe_rows(
     entry: EntryId,
     reply: &mut QueueReply,
 ) {
-    let order = state.stored_order(room);
+    let order = state.orders().stored_order(room);
     let id = order.and_then(|order| order.row_of(entry)).unwrap_or(RowId::Request(entry.0));
     reply.row = id.to_string();
     let rows = || order.into_iter().flat_map(|order| order.current.iter().chain(&order.requests));

@@ -115,7 +115,8 @@ impl Adder {
         };
         let Some(room) = state.room(&self.room) else { return false };
 
-        let mut requests = state.stored_order(&self.room).into_iter().flat_map(|it| &it.requests);
+        let mut requests =
+            state.orders().stored_order(&self.room).into_iter().flat_map(|it| &it.requests);
         requests
             .any(|row| row.by == self.user && (row.item == Some(item) || row.track == Some(track)))
             || room.added_by(&self.user).any(|entry| entry.track == track)

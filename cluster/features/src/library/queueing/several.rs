@@ -36,14 +36,23 @@ pub(super) fn start(
     let mut list = List::new(plan(request)?, by, seed, 0);
     let selection = Selection::parse(&list.plan.selection);
     if let Some(Selection::Playlist(id)) = selection
-        && state.playlist_seen_by(viewer, id).is_some_and(|it| it.rules.is_some())
+        && state
+            .playlists()
+            .playlist_seen_by(state.view(), viewer, id)
+            .is_some_and(|it| it.rules.is_some())
     {
         // Only nodes know the songs of a smart playlist, as of any list with an arrangement.
         list.plan.arrangement.get_or_insert_default();
         list.plan.started_unix = u32::try_from(now_unix).unwrap_or(u32::MAX);
     }
     let all = members.of(state, &code, &list, seed == 0);
-    expect_offered(state, viewer, &state.list_viewer(&code, &list), request, &all)?;
+    expect_offered(
+        state,
+        viewer,
+        &state.orders().list_viewer(state.view(), &code, &list),
+        request,
+        &all,
+    )?;
     let first = first_key(state, viewer, request, &all)?;
     let item = |slot: &Slot| state.library().item(slot.item);
     let some = all.first().and_then(item).ok_or_else(|| no_songs(state, viewer, selection))?;
@@ -58,7 +67,7 @@ pub(super) fn start(
     let list = List::new(list.plan, list.by, seed, first);
     let songs = list.play_order(all.to_vec());
     let songs = &songs[songs.iter().position(|slot| slot.key == first).unwrap_or(0)..];
-    let whole = state.whole_list(&list, &all, false);
+    let whole = state.orders().whole_list(state.view(), &list, &all, false);
     let is_list = super::starts_list(request, selection);
     let attempt = |slot: &Slot| {
         let change = match is_list {

@@ -69,8 +69,11 @@ impl Job for PickSongs {
     async fn run(&mut self, leader: &Leader) {
         let (state, now) = (leader.group.read(Shard::clone), leader.clock.now());
         let earlier = std::mem::take(&mut self.unheard_from);
-        let rooms =
-            state.library().radio().rooms().filter(|(code, _)| !state.are_requests_closed(code));
+        let rooms = state
+            .library()
+            .radio()
+            .rooms()
+            .filter(|(code, _)| !state.evenings().are_requests_closed(code));
         for (code, radio) in rooms.filter(|(_, it)| it.autoplay || it.station.is_some()) {
             if self.picker.presence.count(code) == 0 {
                 let from = earlier.get(code).copied().unwrap_or(radio.picks);
@@ -137,8 +140,11 @@ fn criteria(
     now: SharedTime,
 ) -> Option<Criteria> {
     let code = room.code();
-    let (radio, viewer) = (state.library().radio().room(code)?, state.radio_viewer(code)?);
-    if radio.station.is_none() && state.has_unqueued_songs(code, now) {
+    let (radio, viewer) = (
+        state.library().radio().room(code)?,
+        state.library().radio().radio_viewer(state.view(), code)?,
+    );
+    if radio.station.is_none() && state.orders().has_unqueued_songs(state.view(), code, now) {
         return None;
     }
     let seed = radio.station.as_ref().and_then(|station| Selection::parse(&station.seed));

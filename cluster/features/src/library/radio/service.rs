@@ -99,11 +99,10 @@ impl Recommender {
                 (answer, Some(item))
             }
         };
-        let reply = changes
-            .group
-            .read(|state| describe(state, &viewer, &code, EntryId(answer.value), item));
+        let entry: EntryId = answer.decode();
+        let reply = changes.group.read(|state| describe(state, &viewer, &code, entry, item));
         Ok(QueueReply {
-            entry: answer.value,
+            entry: entry.0,
             revision: answer.revision,
             replaced: replaced.unwrap_or_default(),
             ..reply.unwrap_or_default()
@@ -122,7 +121,8 @@ fn first_pick(
     let code = RoomCode::parse(&asked.room)?;
     state.may_enter(person.id(), &code)?;
     let room = &state
-        .room_seen_by(person.id(), &code)
+        .guest_access()
+        .room_seen_by(state.core(), person.id(), &code)
         .ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
     let (viewer, at) =
         (state.viewer(person.id(), false, Some(&code)), now.max(room.last_effective()));
@@ -148,8 +148,13 @@ fn first_pick(
         _ => (Taste::of(items.iter().map(|item| item.id.0)), Basis::Seed),
     };
     items.retain(|item| seed != Selection::Library && (heard.is_none() || item.track != heard));
-    let mut criteria =
-        Criteria::new(state, room, now, state.automatic_viewer(person.id(), &code), taste);
+    let mut criteria = Criteria::new(
+        state,
+        room,
+        now,
+        state.guest_access().automatic_viewer(state.view(), person.id(), &code),
+        taste,
+    );
     criteria.openers = items.iter().map(|item| item.id.0).collect();
     criteria.start = Some(StartStation { seed: seed.to_string(), title, now: asked.now });
     Ok(criteria)

@@ -12,7 +12,7 @@ pub(super) fn open_start_steps(
     now_unix: i64,
 ) -> Vec<(RoomCode, FollowStart)> {
     let mut steps = Vec::new();
-    for (room, schedule) in state.schedules() {
+    for (room, schedule) in state.schedules().iter() {
         let Some(start) = &schedule.open_start else { continue };
         let seen = FollowStart {
             due_unix: start.due_unix,

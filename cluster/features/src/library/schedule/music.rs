@@ -52,7 +52,7 @@ impl ScheduledMusic {
             let advice = "this mix expires; schedule `daily mix` instead, which is new each day";
             return Err(ApiError::Invalid(advice.to_owned()));
         }
-        if let Some(station) = state.scheduled_station(time, by)? {
+        if let Some(station) = state.schedules().scheduled_station(state.stations(), time, by)? {
             time.list_title.clone_from(&station.name);
             time.shuffle = false;
         } else if time.list == WeeklyTime::DAILY_MIX {
@@ -66,7 +66,7 @@ impl ScheduledMusic {
     /// Why this node may not fetch a time's station, if that is known without connecting to it.
     pub(super) async fn station_refusal(&self, by: &Author, time: &WeeklyTime) -> Option<String> {
         let state = self.queueing.changes.group.read(Shard::clone);
-        let station = state.scheduled_station(time, by).ok()??;
+        let station = state.schedules().scheduled_station(state.stations(), time, by).ok()??;
         let url = address::parse(&station.url).ok()?;
 
         let error = timeout(LOOKUP_TIMEOUT, self.fetcher.check(&url)).await.ok()?.err()?;
@@ -84,7 +84,7 @@ impl ScheduledMusic {
     ) -> Result<(), ApiError> {
         let changes = &self.queueing.changes;
         let state = changes.group.read(Shard::clone);
-        if let Some(station) = state.scheduled_station(time, by)? {
+        if let Some(station) = state.schedules().scheduled_station(state.stations(), time, by)? {
             // Once the time has fired, a station that is down would be no miss, and nobody would try it again.
             let url = address::parse(&station.url).map_err(refusal)?;
             probe::name(&self.fetcher, &url).await.map_err(|why| ApiError::Relayed {

@@ -83,11 +83,11 @@ impl Job for RunSchedules {
         self.leading.take_if(|(known, _)| *known != term);
         let (_, leading_since) = *self.leading.get_or_insert_with(|| (term, Instant::now()));
         let state = leader.group.read(Shard::clone);
-        if state.schedules().next().is_none() {
+        if state.schedules().iter().next().is_none() {
             return;
         }
         let changes = self.music.queueing.changes.clone();
-        let clips = state.due_clips(leader.clock.now());
+        let clips = state.schedules().due_clips(state.core(), state.evenings(), leader.clock.now());
         let now_unix = changes.people.now_unix();
         let steps = open_start_steps(&state, &self.presence, now_unix);
         let checked = Some((term, now_unix.div_euclid(60)));
@@ -140,7 +140,7 @@ impl Firing {
         state: &Shard,
         now_unix: i64,
     ) -> Vec<Self> {
-        let rooms = state.schedules();
+        let rooms = state.schedules().iter();
         rooms
             .filter_map(|(room, _)| Self::earliest(music, presence, state, room, now_unix))
             .collect()
@@ -153,7 +153,7 @@ impl Firing {
         room: &RoomCode,
         now_unix: i64,
     ) -> Option<Self> {
-        let (stored, due) = calendar::earliest(state.schedule(room)?, now_unix)?;
+        let (stored, due) = calendar::earliest(state.schedules().schedule(room)?, now_unix)?;
         (due.due_unix <= now_unix).then(|| Self {
             queueing: music.queueing.clone(),
             music: music.clone(),
@@ -219,7 +219,8 @@ impl Firing {
     async fn wait_for_speakers(&self, leading_since: Instant) {
         let speakers = &self.time.speakers;
         let group = &self.queueing.changes.group;
-        let is_lent = group.read(|state| speakers.iter().any(|it| state.is_lent(&it.id)));
+        let is_lent = group
+            .read(|state| speakers.iter().any(|it| state.speakers().is_lent(state.core(), &it.id)));
         let wait_secs = if is_lent { BORROWED_RETURN_SECS } else { SPEAKERS_RETURN_SECS };
         let late_secs = self.late_secs();
         if speakers.is_empty() || late_secs >= FireTime::LATE_SECS_MAX - 2 * wait_secs {
@@ -231,7 +232,9 @@ impl Firing {
 
     async fn attempt(&self) -> Result<(), ApiError> {
         let changes = &self.queueing.changes;
-        let by = changes.group.read(|state| state.scheduler_of(&self.room, &self.stored))?;
+        let by = changes
+            .group
+            .read(|state| state.schedules().scheduler_of(state.core(), &self.room, &self.stored))?;
         if self.time.list.is_empty() {
             return changes.commit(self.op(None, String::new())).await.map(drop);
         }
@@ -246,7 +249,8 @@ impl Firing {
         let room = ShortHash::of_room(self.room.as_str());
         // A late pause or last song takes effect, and is no miss.
         let is_missed = self.queueing.changes.group.read(|state| {
-            let miss = state.schedule(&self.room).and_then(|schedule| schedule.misses.last());
+            let miss =
+                state.schedules().schedule(&self.room).and_then(|schedule| schedule.misses.last());
             miss.is_some_and(|it| it.time == self.time.id && it.due_unix == self.due.due_unix)
         });
         match outcome {

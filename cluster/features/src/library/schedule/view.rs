@@ -18,10 +18,10 @@ impl ScheduleService {
         code: &RoomCode,
         reader: &Author,
     ) -> Result<wire::RoomSchedule, ApiError> {
-        state.may_schedule(code, reader)?;
-        let keeps_times = state.keeps_times(code);
+        state.schedules().may_schedule(state.core(), code, reader)?;
+        let keeps_times = state.schedules().keeps_times(state.core(), code);
         let mut view = wire::RoomSchedule { keeps_times, ..Default::default() };
-        let Some(schedule) = state.schedule(code) else { return Ok(view) };
+        let Some(schedule) = state.schedules().schedule(code) else { return Ok(view) };
 
         view.announcements = schedule.clips.iter().map(|it| shown_clip(state, it)).collect();
         view.misses.clone_from(&schedule.misses);
@@ -37,9 +37,16 @@ impl ScheduleService {
         for stored in &schedule.times {
             let mut time = shown_time(stored, &reader, now_unix);
             if !time.off {
-                view.warnings.extend(state.time_warnings(code, stored));
+                view.warnings.extend(state.schedules().time_warnings(
+                    state.view(),
+                    state.orders(),
+                    state.evenings(),
+                    state.speakers(),
+                    code,
+                    stored,
+                ));
             }
-            if let Ok(by) = state.scheduler_of(code, stored) {
+            if let Ok(by) = state.schedules().scheduler_of(state.core(), code, stored) {
                 self.check_music(code, &by, &mut time, &mut view).await;
             }
             view.times.push(time);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
+use jam_proto::answer::Id;
 use jam_proto::library::{ItemId, SourceId};
 use jam_proto::limits::OPERATION_BYTES_MAX;
 use jam_proto::wire::log::v1::library_change::Kind;
@@ -136,7 +137,8 @@ impl Batch {
         batch.now_unix = self.changes.world.clock.unix_secs();
         let answer = self.changes.propose(operation(None, Kind::IndexFiles(batch))).await?;
         (self.bytes, self.committed_at) = (0, Some(Instant::now()));
-        Ok(answer.value as u32)
+        let Id(first_item) = answer.decode();
+        Ok(first_item as u32)
     }
 }
 

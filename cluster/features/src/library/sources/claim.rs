@@ -113,7 +113,7 @@ impl Claim {
             claim = folder_change(None, folder_change::Kind::Claim(source));
         }
         let answer = changes.propose(claim).await?;
-        Ok(Role::Reader(SourceId(answer.value as u32)))
+        Ok(Role::Reader(answer.decode()))
     }
 
     fn known<'a>(

@@ -58,7 +58,9 @@ impl Sources {
             return Ok(track);
         }
         let known = state.library().item(item).and_then(|item| item.current_track());
-        if let Some(track) = known.filter(|track| state.is_deferred(track)) {
+        if let Some(track) =
+            known.filter(|track| state.deferred_tracks().is_deferred(state.core(), track))
+        {
             match timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| spreading())? {
                 Ok(()) => return Ok(track),
                 Err(error) => tracing::debug!(song = %item, %error, "asking the song's source"),

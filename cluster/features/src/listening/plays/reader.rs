@@ -73,7 +73,11 @@ impl Reader {
 
     /// The plays of a room, summed over its listeners.
     pub fn in_room<'a>(&self, code: &'a RoomCode) -> impl Iterator<Item = Heard<'a>> + use<'a> {
-        self.state.plays_seen_by(self.user.id(), code).into_iter().map(move |play| (code, play))
+        self.state
+            .guest_access()
+            .plays_seen_by(self.state.core(), self.state.plays(), self.user.id(), code)
+            .into_iter()
+            .map(move |play| (code, play))
     }
 
     pub fn room_name(&self, code: &RoomCode) -> String {
@@ -103,7 +107,7 @@ impl Reader {
         let state = &self.state;
         let person =
             state.people().get(id).filter(|it| state.plays().privacy(&it.author).listening_now)?;
-        let code = RoomCode::parse(&state.speaker_list(id).room).ok()?;
+        let code = RoomCode::parse(&state.speakers().speaker_list(state.core(), id).room).ok()?;
         state.may_enter(Some(id), &code).ok()?;
         let sounding = state.room(&code)?.at(now);
         let entry =

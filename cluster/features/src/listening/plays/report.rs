@@ -51,7 +51,9 @@ impl Reader {
 
     /// The room that was asked for, or all that the caller may report on.
     fn reported(&self, room: &str) -> Result<Vec<RoomCode>, ApiError> {
-        let may = |code: &RoomCode| self.state.may_report(&self.user, self.operates, code);
+        let may = |code: &RoomCode| {
+            self.state.plays().may_report(self.state.core(), &self.user, self.operates, code)
+        };
         if !room.is_empty() {
             let code = RoomCode::parse(room)?;
             may(&code)?;

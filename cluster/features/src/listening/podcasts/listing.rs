@@ -142,7 +142,7 @@ impl Reader {
     }
 
     fn position(&self, item: &Item) -> Option<&StoredPosition> {
-        self.state.position_in(&self.person, item)
+        self.state.library().positions().position_in(self.state.core(), &self.person, item)
     }
 }
 

@@ -1,18 +1,19 @@
 //! A recap is the set list as of the last song. A guest's part of it begins with their arrival, as their history does.
 
-use super::set_list::set_list_song;
-use super::table::edit_evening;
+use super::{Evenings, set_list};
 use crate::author::User;
 use crate::denial::Denial;
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
-use crate::shard::{Shard, Times};
+use crate::shard::features::View;
+use crate::shard::features::orders::RoomOrders;
+use crate::shard::{Core, Times};
 use crate::wire::log::v1::{RecapReader, SetListSong, StoredEvening, StoredRecap};
 
-impl Shard {
+impl Evenings {
     /// When the last song of a room's recap was called, in Unix seconds. `None`: it has no recap.
     pub fn recap_unix(&self, code: &RoomCode) -> Option<i64> {
-        self.features.evenings.recap(code).map(|recap| recap.called_unix)
+        self.recap(code).map(|recap| recap.called_unix)
     }
 
     /// A room's recap, and the songs of it that a person may see. `None`: it has none for them.
@@ -21,30 +22,31 @@ impl Shard {
     /// They may not enter the room, or were no member when it was closed.
     pub fn recap_seen_by(
         &self,
+        view: View<'_>,
         user: &User,
         code: &RoomCode,
     ) -> Result<Option<(&StoredRecap, &[SetListSong])>, Denial> {
-        let recap = self.features.evenings.recap(code);
+        let recap = self.recap(code);
         let person = user.to_string();
         let reader = recap.and_then(|recap| recap.readers.iter().find(|it| it.person == person));
         if reader.is_none() {
-            self.may_enter(user.id(), code)?;
-            self.room(code).ok_or(Denial::RoomUnknown)?;
+            view.may_enter(user.id(), code)?;
+            view.room(code).ok_or(Denial::RoomUnknown)?;
         }
         let Some(recap) = recap else { return Ok(None) };
         let first = match reader {
             Some(reader) => reader.first_song as usize,
-            None => songs_before_arrival(self, user.id(), code, recap),
+            None => songs_before_arrival(view, user.id(), code, recap),
         };
         Ok(recap.songs.get(first..).filter(|songs| !songs.is_empty()).map(|songs| (recap, songs)))
     }
 
     /// A recap expects its last song to play to the end. If that was cut short, a guest who arrives now has not heard it.
-    pub(in crate::shard::features) fn end_recap_songs(&mut self, code: &RoomCode, times: Times) {
-        let Some(room) = self.room(code).filter(|_| self.level >= FeatureLevel::TRUST) else {
+    pub(in crate::shard) fn end_recap_songs(&mut self, core: &Core, code: &RoomCode, times: Times) {
+        let Some(room) = core.room(code).filter(|_| core.level >= FeatureLevel::TRUST) else {
             return;
         };
-        let Some(evening) = self.features.evenings.get(code) else { return };
+        let Some(evening) = self.get(code) else { return };
         let now = times.effective_in(room);
         let current = room.at(now).entry.map(|entry| entry.id.0);
         let is_cut = |song: &SetListSong| song.ended > Some(now.0) && Some(song.entry) != current;
@@ -52,7 +54,7 @@ impl Shard {
         if !recaps.flat_map(|recap| &recap.songs).any(is_cut) {
             return;
         }
-        edit_evening(self, code, |evening| {
+        self.edit_evening(core, code, |evening| {
             let recaps = evening.recap.iter_mut().chain(&mut evening.earlier_recap);
             for song in recaps.flat_map(|recap| &mut recap.songs).filter(|song| is_cut(song)) {
                 song.ended = Some(now.0);
@@ -64,7 +66,7 @@ impl Shard {
     pub fn evenings_of(&self, user: &User) -> Vec<(&RoomCode, Vec<&SetListSong>)> {
         let person = user.to_string();
         let mut found = Vec::new();
-        for (code, evening) in self.features.evenings.iter() {
+        for (code, evening) in self.iter() {
             let recaps = || evening.recap.iter().chain(&evening.earlier_recap);
             let songs = recaps().flat_map(|recap| &recap.songs).chain(&evening.songs);
             let mut own: Vec<_> = songs.filter(|song| song.by == person).collect();
@@ -77,50 +79,72 @@ impl Shard {
         }
         found
     }
+
+    /// The current song counts as played to its end.
+    pub(super) fn make_recap(
+        &mut self,
+        core: &Core,
+        orders: &RoomOrders,
+        code: &RoomCode,
+        called_unix: i64,
+        times: Times,
+    ) -> StoredRecap {
+        self.extend_set_list(core, orders, code, times.audible);
+        let room = &core.rooms[code];
+        let at = times.effective_in(room);
+        let now = room.at(at);
+        let mut songs = self.get(code).map(|it| it.songs.clone()).unwrap_or_default();
+        let last = now.entry.as_ref().filter(|it| !it.added_by.is_announcement()).map(|entry| {
+            let listed = songs.pop_if(|it| it.entry == entry.id.0 && it.ended.is_none());
+            let ended = Some((at + (entry.length() - now.position)).0);
+            SetListSong {
+                ended,
+                ..listed.unwrap_or_else(|| set_list::set_list_song(core, orders, code, entry, at))
+            }
+        });
+        songs.iter_mut().for_each(|song| song.ended = song.ended.or(Some(at.0)));
+        songs.extend(last);
+        recap_of(room.name(), called_unix, songs)
+    }
+
+    /// Reduces the evening of a room that is closing to its recap. Its members can still read the part that they could see.
+    pub(super) fn keep_only_recap(&mut self, view: View<'_>, code: &RoomCode) {
+        let Some(evening) = self.remove(code) else { return };
+        let Some(mut recap) = final_recap(view.core, code, &evening) else { return };
+        for (member, _) in view.rooms[code].members() {
+            let first_song = songs_before_arrival(view, member.id(), code, &recap) as u32;
+            recap.readers.push(RecapReader { person: User::of(member).to_string(), first_song });
+        }
+        if !recap.readers.is_empty() {
+            self.edit_evening(view.core, code, |evening| evening.recap = Some(recap));
+        }
+    }
 }
 
 fn songs_before_arrival(
-    shard: &Shard,
+    view: View<'_>,
     person: Option<PersonId>,
     code: &RoomCode,
     recap: &StoredRecap,
 ) -> usize {
-    let Some(arrival) = shard.arrival_time(person, code) else { return 0 };
+    let Some(arrival) = view.guest_access.arrival_time(view.core, person, code) else { return 0 };
     recap.songs.iter().take_while(|it| it.ended.is_some_and(|end| end <= arrival.0)).count()
 }
 
-/// The current song counts as played to its end.
-pub(super) fn make_recap(
-    shard: &mut Shard,
-    code: &RoomCode,
-    called_unix: i64,
-    times: Times,
-) -> StoredRecap {
-    shard.extend_set_list(code, times.audible);
-    let room = &shard.rooms[code];
-    let at = times.effective_in(room);
-    let now = room.at(at);
-    let mut songs =
-        shard.features.evenings.get(code).map(|it| it.songs.clone()).unwrap_or_default();
-    let last = now.entry.as_ref().filter(|it| !it.added_by.is_announcement()).map(|entry| {
-        let listed = songs.pop_if(|it| it.entry == entry.id.0 && it.ended.is_none());
-        let ended = Some((at + (entry.length() - now.position)).0);
-        SetListSong { ended, ..listed.unwrap_or_else(|| set_list_song(shard, code, entry, at)) }
-    });
-    songs.iter_mut().for_each(|song| song.ended = song.ended.or(Some(at.0)));
-    songs.extend(last);
-    recap_of(room.name(), called_unix, songs)
-}
-
 /// The song behind the current entry, as if both played to their ends.
-pub(super) fn next_song(shard: &Shard, code: &RoomCode, times: Times) -> Option<SetListSong> {
-    let room = &shard.rooms[code];
+pub(super) fn next_song(
+    core: &Core,
+    orders: &RoomOrders,
+    code: &RoomCode,
+    times: Times,
+) -> Option<SetListSong> {
+    let room = &core.rooms[code];
     let at = times.effective_in(room);
     let queue = room.queue_head_at(at, 2);
     let [current, next] = queue.as_slice() else { return None };
     let began = at + (current.length() - room.at(at).position);
     let ended = Some((began + next.length()).0);
-    Some(SetListSong { ended, ..set_list_song(shard, code, next, began) })
+    Some(SetListSong { ended, ..set_list::set_list_song(core, orders, code, next, began) })
 }
 
 /// A recap may outlast the playlists that were played, so it does not name them.
@@ -130,26 +154,13 @@ fn recap_of(name: &str, called_unix: i64, mut songs: Vec<SetListSong>) -> Stored
 }
 
 /// The recap of a room that is closing. If the music went on after the last song, it has the whole set list.
-fn final_recap(shard: &Shard, code: &RoomCode, evening: &StoredEvening) -> Option<StoredRecap> {
+fn final_recap(core: &Core, code: &RoomCode, evening: &StoredEvening) -> Option<StoredRecap> {
     let recap = evening.recap.as_ref()?;
     let latest = |songs: &[SetListSong]| songs.last().map(|song| song.began);
-    if shard.level < FeatureLevel::CONTROLS || latest(&evening.songs) <= latest(&recap.songs) {
+    if core.level < FeatureLevel::CONTROLS || latest(&evening.songs) <= latest(&recap.songs) {
         return Some(recap.clone());
     }
     // Closing carries no date, but the reports of plays do.
     let ended_unix = recap.called_unix.max(evening.heard_unix);
-    Some(recap_of(shard.rooms[code].name(), ended_unix, evening.songs.clone()))
-}
-
-/// Reduces the evening of a room that is closing to its recap. Its members can still read the part that they could see.
-pub(super) fn keep_only_recap(shard: &mut Shard, code: &RoomCode) {
-    let Some(evening) = shard.features.evenings.remove(code) else { return };
-    let Some(mut recap) = final_recap(shard, code, &evening) else { return };
-    for (member, _) in shard.rooms[code].members() {
-        let first_song = songs_before_arrival(shard, member.id(), code, &recap) as u32;
-        recap.readers.push(RecapReader { person: User::of(member).to_string(), first_song });
-    }
-    if !recap.readers.is_empty() {
-        edit_evening(shard, code, |evening| evening.recap = Some(recap));
-    }
+    Some(recap_of(core.rooms[code].name(), ended_unix, evening.songs.clone()))
 }

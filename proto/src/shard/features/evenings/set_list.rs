@@ -2,15 +2,15 @@
 //!
 //! Songs begin without an event, so the set list catches up just before the room or its order changes.
 
-use super::BREAK_SECS;
-use super::recap::keep_only_recap;
-use super::table::edit_evening;
+use super::{BREAK_SECS, Evenings};
 use crate::author::User;
 use crate::event::{Entry, EventKind};
 use crate::ids::{EntryId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::room::Span;
-use crate::shard::{Shard, Times};
+use crate::shard::features::View;
+use crate::shard::features::orders::RoomOrders;
+use crate::shard::{Core, Times};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1::{RecordPlays, SetListSong};
 
@@ -20,19 +20,26 @@ const TEXT_BYTES_MAX: usize = 200;
 /// Every listener reports its plays, but one report in this interval is enough to date the set list.
 const DATED_EVERY_SECS: i64 = 60;
 
-impl Shard {
+impl Evenings {
     /// Who requested an entry, or which list it came from. Both are empty if the set list has not recorded it.
-    #[doc(hidden)]
-    pub fn origin_of(&self, code: &RoomCode, entry: &Entry) -> SetListSong {
-        let evening = self.features.evenings.get(code);
+    pub fn origin_of(
+        &self,
+        core: &Core,
+        orders: &RoomOrders,
+        code: &RoomCode,
+        entry: &Entry,
+    ) -> SetListSong {
+        let evening = self.get(code);
         let listed = evening.and_then(|it| it.songs.iter().rfind(|song| song.entry == entry.id.0));
         // The stored order still has the songs that have ended since the last event.
-        listed.cloned().unwrap_or_else(|| set_list_song(self, code, entry, SharedTime(0)))
+        listed.cloned().unwrap_or_else(|| set_list_song(core, orders, code, entry, SharedTime(0)))
     }
 
     /// Follows an event just before it is appended.
     pub(in crate::shard) fn follow_evening(
         &mut self,
+        view: View<'_>,
+        orders: &RoomOrders,
         code: &RoomCode,
         kind: &EventKind,
         times: Times,
@@ -41,61 +48,73 @@ impl Shard {
             EventKind::EpochBumped { floor, .. } => floor.min(times.audible),
             _ => times.audible,
         };
-        self.extend_set_list(code, until);
+        self.extend_set_list(view.core, orders, code, until);
         match *kind {
             // A removed song leaves the set list, as it leaves the history. It may have been removed because it is not meant
             // for guests.
             EventKind::Removed { entry }
                 if self
-                    .features
-                    .evenings
                     .last_listed(code)
                     .is_some_and(|it| it.entry == entry.0 && it.ended.is_none()) =>
             {
-                edit_evening(self, code, |evening| drop(evening.songs.pop()));
+                self.edit_evening(view.core, code, |evening| drop(evening.songs.pop()));
             }
-            EventKind::Closed => keep_only_recap(self, code),
+            EventKind::Closed => self.keep_only_recap(view, code),
             _ => {}
         }
     }
 
     /// Adds the songs that begin between the room's last event and `until`. It can be repeated.
-    pub(in crate::shard::features) fn extend_set_list(
+    pub(in crate::shard) fn extend_set_list(
         &mut self,
+        core: &Core,
+        orders: &RoomOrders,
         code: &RoomCode,
         until: SharedTime,
     ) {
-        let Some(room) = self.room(code).filter(|_| self.level >= FeatureLevel::DAILY) else {
+        let Some(room) = core.room(code).filter(|_| core.level >= FeatureLevel::DAILY) else {
             return;
         };
-        let is_idle = !room.is_playing() && self.features.evenings.last_listed(code).is_none();
+        let is_idle = !room.is_playing() && self.last_listed(code).is_none();
         if is_idle || until <= room.last_effective() {
             return;
         }
         // What somebody hears alone is their history, which they can turn off.
-        let is_alone = room.member_count() == 0 && self.is_personal(code);
+        let is_alone = room.member_count() == 0 && core.is_personal(code);
         let spans = room.spans(room.last_effective()).take_while(|span| span.from < until);
         for span in spans.take(SONGS_MAX).collect::<Vec<_>>() {
-            list_span(self, code, &Span { playing: span.playing && !is_alone, ..span });
+            self.list_span(
+                core,
+                orders,
+                code,
+                &Span { playing: span.playing && !is_alone, ..span },
+            );
         }
     }
 
     /// Whether a room's current entry has sounded, as far as its set list knows.
-    pub(in crate::shard::features) fn has_sounded(
+    pub(in crate::shard) fn has_sounded(
         &mut self,
+        core: &Core,
+        orders: &RoomOrders,
         code: &RoomCode,
         entry: EntryId,
         times: Times,
     ) -> bool {
-        self.extend_set_list(code, times.audible);
-        let last = self.features.evenings.last_listed(code);
+        self.extend_set_list(core, orders, code, times.audible);
+        let last = self.last_listed(code);
         last.is_some_and(|it| it.entry == entry.0 && it.ended.is_none())
     }
 
     /// Shared time stands still while all nodes are off. Reports of plays carry the date, and so reveal such a break.
-    pub(in crate::shard) fn date_set_list(&mut self, report: &RecordPlays, now: SharedTime) {
+    pub(in crate::shard) fn date_set_list(
+        &mut self,
+        core: &Core,
+        report: &RecordPlays,
+        now: SharedTime,
+    ) {
         let Ok(code) = RoomCode::parse(&report.room) else { return };
-        let Some(evening) = self.features.evenings.get(&code) else { return };
+        let Some(evening) = self.get(&code) else { return };
         let heard = evening.heard;
         let passed_secs = report.now_unix.saturating_sub(evening.heard_unix);
         if passed_secs < DATED_EVERY_SECS || evening.songs.is_empty() {
@@ -104,51 +123,52 @@ impl Shard {
         let running_secs = (now.as_millis() - SharedTime(heard).as_millis()) / 1000;
         let was_off =
             evening.heard_unix != 0 && passed_secs.saturating_sub(running_secs) >= BREAK_SECS;
-        edit_evening(self, &code, |evening| {
+        self.edit_evening(core, &code, |evening| {
             evening.songs.retain(|song| !was_off || song.began > heard);
             evening.heard = now.0;
             evening.heard_unix = report.now_unix;
         });
     }
-}
 
-fn list_span(shard: &mut Shard, code: &RoomCode, span: &Span) {
-    let last = shard.features.evenings.last_listed(code);
-    if last.is_some_and(|it| span.from.0 < it.ended.unwrap_or(it.began)) {
-        return;
-    }
-    let long = Flicks::from_secs(BREAK_SECS);
-    let is_after_break = last.is_some_and(|it| span.from.since(SharedTime(it.began)) >= long);
-    let open = last.filter(|it| it.ended.is_none()).map(|it| it.entry);
-    if open == span.entry.as_ref().map(|entry| entry.id.0) && !is_after_break {
-        return;
-    }
-    let heard = span.entry.as_ref().filter(|it| span.playing && !it.added_by.is_announcement());
-    let song = heard.map(|entry| set_list_song(shard, code, entry, span.from));
-    if open.is_none() && song.is_none() {
-        return;
-    }
-    edit_evening(shard, code, |evening| {
-        if let Some(last) = evening.songs.last_mut() {
-            last.ended = last.ended.or(Some(span.from.0));
+    fn list_span(&mut self, core: &Core, orders: &RoomOrders, code: &RoomCode, span: &Span) {
+        let last = self.last_listed(code);
+        if last.is_some_and(|it| span.from.0 < it.ended.unwrap_or(it.began)) {
+            return;
         }
-        let Some(song) = song else { return };
-        if is_after_break {
-            evening.songs = Vec::new();
-        } else if evening.songs.len() >= SONGS_MAX {
-            evening.songs.remove(0);
+        let long = Flicks::from_secs(BREAK_SECS);
+        let is_after_break = last.is_some_and(|it| span.from.since(SharedTime(it.began)) >= long);
+        let open = last.filter(|it| it.ended.is_none()).map(|it| it.entry);
+        if open == span.entry.as_ref().map(|entry| entry.id.0) && !is_after_break {
+            return;
         }
-        evening.songs.push(song);
-    });
+        let heard = span.entry.as_ref().filter(|it| span.playing && !it.added_by.is_announcement());
+        let song = heard.map(|entry| set_list_song(core, orders, code, entry, span.from));
+        if open.is_none() && song.is_none() {
+            return;
+        }
+        self.edit_evening(core, code, |evening| {
+            if let Some(last) = evening.songs.last_mut() {
+                last.ended = last.ended.or(Some(span.from.0));
+            }
+            let Some(song) = song else { return };
+            if is_after_break {
+                evening.songs = Vec::new();
+            } else if evening.songs.len() >= SONGS_MAX {
+                evening.songs.remove(0);
+            }
+            evening.songs.push(song);
+        });
+    }
 }
 
 pub(super) fn set_list_song(
-    shard: &Shard,
+    core: &Core,
+    orders: &RoomOrders,
     code: &RoomCode,
     entry: &Entry,
     began: SharedTime,
 ) -> SetListSong {
-    let order = shard.stored_order(code);
+    let order = orders.stored_order(code);
     let row = order.and_then(|order| {
         let id = order.row_of(entry.id)?;
         order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id))
@@ -159,8 +179,8 @@ pub(super) fn set_list_song(
     let by = Some(&entry.added_by).filter(|by| is_request && !by.is_automatic());
     let is_of_list = order.and_then(|it| it.row_of(entry.id)?.key()).is_some();
     let list = order.and_then(|it| it.list());
-    let list = list.filter(|_| is_of_list && shard.level >= FeatureLevel::CONTROLS);
-    let of_track = || shard.library.items_of(entry.track).next().map(|item| item.id);
+    let list = list.filter(|_| is_of_list && core.level >= FeatureLevel::CONTROLS);
+    let of_track = || core.library.items_of(entry.track).next().map(|item| item.id);
     SetListSong {
         entry: entry.id.0,
         began: began.0,

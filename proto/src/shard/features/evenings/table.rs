@@ -8,7 +8,7 @@ use crate::author::{FORGOTTEN_NAME, User};
 use crate::convert::Malformed;
 use crate::ids::RoomCode;
 use crate::settings::Cap;
-use crate::shard::Shard;
+use crate::shard::Core;
 use crate::wire::log::v1::{SetListSong, StoredEvening, StoredLastSong, StoredRecap};
 
 /// The weights of a song and of a reader: round numbers above what each takes in memory.
@@ -19,48 +19,49 @@ const BUDGET_DIVISOR: u64 = 4;
 
 /// Empty below [`FeatureLevel::DAILY`](crate::level::FeatureLevel::DAILY). A clone shares all of it.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(in crate::shard) struct Evenings {
+pub struct Evenings {
     rooms: OrdMap<RoomCode, Arc<StoredEvening>>,
     bytes: u64,
 }
 
-pub(super) fn edit_evening(
-    shard: &mut Shard,
-    code: &RoomCode,
-    edit: impl FnOnce(&mut StoredEvening),
-) {
-    let changed = shard.last_stamp.0;
-    shard.features.evenings.edit(code, |evening| {
-        evening.changed = changed;
-        edit(evening);
-    });
-    let budget = ((shard.settings.cap(Cap::StateMib) as u64) << 20) / BUDGET_DIVISOR;
-    shard.features.evenings.shrink_to(budget);
-}
-
 impl Evenings {
-    pub fn get(&self, code: &RoomCode) -> Option<&StoredEvening> {
+    pub(super) fn edit_evening(
+        &mut self,
+        core: &Core,
+        code: &RoomCode,
+        edit: impl FnOnce(&mut StoredEvening),
+    ) {
+        let changed = core.last_stamp.0;
+        self.edit(code, |evening| {
+            evening.changed = changed;
+            edit(evening);
+        });
+        let budget = ((core.settings.cap(Cap::StateMib) as u64) << 20) / BUDGET_DIVISOR;
+        self.shrink_to(budget);
+    }
+
+    pub(super) fn get(&self, code: &RoomCode) -> Option<&StoredEvening> {
         self.rooms.get(code).map(AsRef::as_ref)
     }
 
-    pub fn last_song(&self, code: &RoomCode) -> Option<&StoredLastSong> {
+    pub(super) fn last_song(&self, code: &RoomCode) -> Option<&StoredLastSong> {
         self.get(code)?.last_song.as_ref()
     }
 
-    pub fn recap(&self, code: &RoomCode) -> Option<&StoredRecap> {
+    pub(super) fn recap(&self, code: &RoomCode) -> Option<&StoredRecap> {
         self.get(code)?.recap.as_ref()
     }
 
     /// The latest song of a room's set list.
-    pub fn last_listed(&self, code: &RoomCode) -> Option<&SetListSong> {
+    pub(super) fn last_listed(&self, code: &RoomCode) -> Option<&SetListSong> {
         self.get(code)?.songs.last()
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = (&RoomCode, &StoredEvening)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&RoomCode, &StoredEvening)> {
         self.rooms.iter().map(|(code, evening)| (code, evening.as_ref()))
     }
 
-    pub fn remove(&mut self, code: &RoomCode) -> Option<Arc<StoredEvening>> {
+    pub(in crate::shard) fn remove(&mut self, code: &RoomCode) -> Option<Arc<StoredEvening>> {
         let evening = self.rooms.remove(code)?;
         self.bytes -= bytes(&evening);
         Some(evening)
@@ -92,7 +93,7 @@ impl Evenings {
     }
 
     /// Their requests remain, as by "someone". The recap of a closed room goes with its last reader.
-    pub fn forget(&mut self, user: &User) {
+    pub(super) fn forget(&mut self, user: &User) {
         let person = user.to_string();
         let someone = User::new(None, FORGOTTEN_NAME).to_string();
         for (code, _) in self.clone().iter().filter(|(_, evening)| mentions(evening, &person)) {
@@ -110,11 +111,11 @@ impl Evenings {
         }
     }
 
-    pub fn to_wire(&self) -> Vec<StoredEvening> {
+    pub(super) fn to_wire(&self) -> Vec<StoredEvening> {
         self.iter().map(|(_, evening)| evening.clone()).collect()
     }
 
-    pub fn from_wire(wire: &[StoredEvening]) -> Result<Self, Malformed> {
+    pub(super) fn from_wire(wire: &[StoredEvening]) -> Result<Self, Malformed> {
         let mut evenings = Self::default();
         for stored in wire {
             evenings.edit(&RoomCode::parse(&stored.room)?, |evening| evening.clone_from(stored));

@@ -3,6 +3,7 @@
 //! Many operations can start a song, and none of them knows of live sound. So this looks at the room after each of them, and its
 //! events take effect at the same instant as theirs.
 
+use super::{Context, LiveRooms, append_live};
 use crate::author::Author;
 use crate::convert::within_range;
 use crate::event::{Event, EventKind};
@@ -10,8 +11,10 @@ use crate::ids::RoomCode;
 use crate::live::{Change, Hold, Kind, Live};
 use crate::order::Order;
 use crate::rules::Role;
-use crate::shard::features::orders::Act;
-use crate::shard::{Applied, Shard, Times};
+use crate::shard::features::evenings::Evenings;
+use crate::shard::features::orders::RoomOrders;
+use crate::shard::features::{Act, View};
+use crate::shard::{Applied, Core, Times};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1::DeferredSong;
 
@@ -29,16 +32,21 @@ struct Happened {
     has_only_played: bool,
 }
 
-impl Shard {
+impl LiveRooms {
     /// Restores the rules for live sound in the rooms that an operation has changed.
-    pub(in crate::shard) fn settle_live(&mut self, applied: &mut Applied, times: Times) {
-        if self.features.live.0.is_empty() {
+    pub(in crate::shard) fn settle_live(
+        &mut self,
+        cx: &mut dyn Context,
+        applied: &mut Applied,
+        times: Times,
+    ) {
+        if self.0.is_empty() {
             return;
         }
         let cluster = Author::default();
         for index in 0..applied.events.len() {
             let code = applied.events[index].0.clone();
-            if !self.features.live.0.contains_key(&code)
+            if !self.0.contains_key(&code)
                 || applied.events[index + 1..].iter().any(|(later, _)| *later == code)
             {
                 continue;
@@ -50,16 +58,20 @@ impl Shard {
                 has_only_played: kinds.iter().all(|kind| matches!(kind, EventKind::Played)),
             };
             let act = Act { code: &code, by: &cluster, times: times.without_lead() };
-            applied.events[index].1.extend(self.settle_room(happened, act));
+            applied.events[index].1.extend(self.settle_room(cx, happened, act));
         }
     }
 
     /// The rooms in which the requests that interrupted a station are over or about to be, each with that time.
-    #[doc(hidden)]
-    pub fn ending_interruptions(&self, now: SharedTime) -> Vec<(RoomCode, SharedTime)> {
+    pub fn ending_interruptions(
+        &self,
+        view: View<'_>,
+        orders: &RoomOrders,
+        now: SharedTime,
+    ) -> Vec<(RoomCode, SharedTime)> {
         let ending = |code: &RoomCode| {
-            let room = self.room(code)?;
-            let stored = self.features.live.0.get(code)?;
+            let room = view.room(code)?;
+            let stored = self.0.get(code)?;
             let is_interrupted = room.live().is_some() && room.current_live().is_none();
             if !is_interrupted && stored.deferred.is_none() {
                 return None;
@@ -71,106 +83,105 @@ impl Shard {
             let present = now.max(room.last_effective());
             let song_end = room.at(present).until.filter(|end| *end <= now + ANNOUNCED_AHEAD);
             let mut times = [present].into_iter().chain(song_end);
-            Some((code.clone(), times.find(|at| self.order_at(code, *at).is_some_and(is_over))?))
+            Some((
+                code.clone(),
+                times.find(|at| orders.order_at(view, code, *at).is_some_and(is_over))?,
+            ))
         };
-        self.features.live.0.keys().filter_map(ending).collect()
+        self.0.keys().filter_map(ending).collect()
     }
 
     /// The song that has made way for the requests that interrupted a station.
-    #[doc(hidden)]
     pub fn deferred_song(&self, code: &RoomCode) -> Option<&DeferredSong> {
-        self.features.live.0.get(code)?.deferred.as_ref()
+        self.0.get(code)?.deferred.as_ref()
     }
 
     /// Settles a room as it will be at `at`, so that the station follows the last request without a gap.
-    pub(super) fn end_interruption(&mut self, at: i64, act: Act<'_>) -> Vec<Event> {
-        if !self.features.live.0.contains_key(act.code) {
+    pub(super) fn end_interruption(
+        &mut self,
+        cx: &mut dyn Context,
+        at: i64,
+        act: Act<'_>,
+    ) -> Vec<Event> {
+        if !self.0.contains_key(act.code) {
             return Vec::new();
         }
         let at = within_range(at);
         let latest = act.times.stamp + ANNOUNCED_AHEAD;
         let audible = if at > act.times.stamp { at.min(latest) } else { act.times.audible };
-        self.settle_room(Happened::default(), Act { times: Times { audible, ..act.times }, ..act })
+        self.settle_room(
+            cx,
+            Happened::default(),
+            Act { times: Times { audible, ..act.times }, ..act },
+        )
     }
 
-    fn settle_room(&mut self, happened: Happened, act: Act<'_>) -> Vec<Event> {
-        let mut events = match self.rooms[act.code].live().cloned() {
+    fn settle_room(
+        &mut self,
+        cx: &mut dyn Context,
+        happened: Happened,
+        act: Act<'_>,
+    ) -> Vec<Event> {
+        let mut events = match cx.rooms[act.code].live().cloned() {
             None => Vec::new(),
-            Some(live) if !self.may_continue(&live, act.code) => {
-                vec![self.append_live(Change::Ended, live, act)]
+            Some(live) if !may_continue(cx, cx.evenings(), &live, act.code) => {
+                vec![append_live(cx, Change::Ended, live, act)]
             }
-            Some(live) if live.kind == Kind::Station => self.settle_station(live, happened, act),
-            Some(live) => Vec::from_iter(self.keep_queue_waiting(live, happened, act)),
+            Some(live) if live.kind == Kind::Station => {
+                self.settle_station(cx, live, happened, act)
+            }
+            Some(live) => Vec::from_iter(keep_queue_waiting(cx, live, happened, act)),
         };
-        let mut deferred = self.features.live.0.get(act.code).and_then(|it| it.deferred.clone());
-        events.extend(self.return_to_deferred(&mut deferred, act));
-        self.edit_live(act.code, |stored| stored.deferred = deferred);
+        let mut deferred = self.0.get(act.code).and_then(|it| it.deferred.clone());
+        events.extend(cx.return_to_deferred(&mut deferred, act));
+        self.edit_live(cx, act.code, |stored| stored.deferred = deferred);
         events
     }
 
-    /// A station has no end of its own, so the last song ends it.
-    fn may_continue(&self, live: &Live, code: &RoomCode) -> bool {
-        let is_too_late = live.kind == Kind::Station && self.are_requests_closed(code);
-        !is_too_late
-            && !live.by.is_forgotten()
-            && self.expect_role(code, &live.by, Role::FOR_LIVE).is_ok()
-    }
-
-    /// Pauses the queue again if something has started it during a pipe or a capture.
-    fn keep_queue_waiting(
+    fn settle_station(
         &mut self,
+        cx: &mut dyn Context,
         live: Live,
         happened: Happened,
         act: Act<'_>,
-    ) -> Option<Event> {
-        let room = &self.rooms[act.code];
-        if !room.is_playing() {
-            return None;
-        }
-        if live.hold.is_some() && happened.has_only_played {
-            let resumed = live.resumed(act.times.effective_in(room));
-            return Some(self.append_live(Change::Resumed, resumed, act));
-        }
-        Some(self.append_live(Change::SongDeferred, Live { resumes_queue: true, ..live }, act))
-    }
-
-    fn settle_station(&mut self, live: Live, happened: Happened, act: Act<'_>) -> Vec<Event> {
-        let room = &self.rooms[act.code];
+    ) -> Vec<Event> {
+        let room = &cx.rooms[act.code];
         let at = act.times.effective_in(room);
         let is_playing = room.is_playing();
-        let Some(order) = self.order_at(act.code, at) else { return Vec::new() };
-        let first = self.features.live.0[act.code].first_request;
+        let Some(order) = cx.orders().order_at(cx.view(), act.code, at) else { return Vec::new() };
+        let first = self.0[act.code].first_request;
         let is_at_request = order.is_at_request_since(first);
         let is_interrupted = live.hold == Some(Hold::Interrupted);
         let (change, live) = match live.hold {
-            _ if is_interrupted && is_at_request => return self.bring_requests_forward(first, act),
+            _ if is_interrupted && is_at_request => return cx.bring_requests_forward(first, act),
             _ if is_interrupted && !happened.has_jumped => {
                 // Any that were left behind now wait like the older ones. In an empty queue, they only lack their copy.
                 if order.current.is_some() {
-                    self.edit_live(act.code, |stored| stored.first_request = order.next_row);
+                    self.edit_live(cx, act.code, |stored| stored.first_request = order.next_row);
                 }
                 match is_playing {
                     true => (Change::Resumed, live.resumed(at)),
                     false => (Change::Held, live.held(Hold::Paused, at)),
                 }
             }
-            _ if is_playing && is_at_request => return self.interrupt(&live, first, act),
+            _ if is_playing && is_at_request => return interrupt(cx, &live, first, act),
             Some(_) if is_playing && happened.has_only_played => {
                 (Change::Resumed, live.resumed(at))
             }
             // Somebody wants other music, which would otherwise never be heard.
             _ if is_playing || is_interrupted => (Change::Ended, live),
             None if !order.is_switching() => {
-                return self.interrupt_for_new(&live, &order, first, act);
+                return self.interrupt_for_new(cx, &live, &order, first, act);
             }
             _ => return Vec::new(),
         };
-        vec![self.append_live(change, live, act)]
+        vec![append_live(cx, change, live, act)]
     }
 
     /// Interrupts a sounding station if a request has come since it began.
     fn interrupt_for_new(
         &mut self,
+        cx: &mut dyn Context,
         live: &Live,
         order: &Order,
         first: u64,
@@ -179,21 +190,47 @@ impl Shard {
         let audible = act.times.audible.max(act.times.stamp + FETCH_LEAD);
         let act = Act { times: Times { audible, ..act.times }, ..act };
         if order.is_at_request_since(first) {
-            return self.interrupt(live, first, act);
+            return interrupt(cx, live, first, act);
         }
-        let Some((mut events, deferred)) = self.defer_for_request(first, act) else {
+        let Some((mut events, deferred)) = cx.defer_for_request(first, act) else {
             return Vec::new();
         };
-        self.edit_live(act.code, |stored| stored.deferred = deferred);
-        events.extend(self.interrupt(live, first, act));
+        self.edit_live(cx, act.code, |stored| stored.deferred = deferred);
+        events.extend(interrupt(cx, live, first, act));
         events
     }
+}
 
-    /// Holds the station, and so starts the current song, which is a request.
-    fn interrupt(&mut self, live: &Live, first: u64, act: Act<'_>) -> Vec<Event> {
-        let held = live.held(Hold::Interrupted, act.times.effective_in(&self.rooms[act.code]));
-        let mut events = self.bring_requests_forward(first, act);
-        events.push(self.append_live(Change::Held, held, act));
-        events
+/// A station has no end of its own, so the last song ends it.
+fn may_continue(core: &Core, evenings: &Evenings, live: &Live, code: &RoomCode) -> bool {
+    let is_too_late = live.kind == Kind::Station && evenings.are_requests_closed(code);
+    !is_too_late
+        && !live.by.is_forgotten()
+        && core.expect_role(code, &live.by, Role::FOR_LIVE).is_ok()
+}
+
+/// Pauses the queue again if something has started it during a pipe or a capture.
+fn keep_queue_waiting(
+    cx: &mut dyn Context,
+    live: Live,
+    happened: Happened,
+    act: Act<'_>,
+) -> Option<Event> {
+    let room = &cx.rooms[act.code];
+    if !room.is_playing() {
+        return None;
     }
+    if live.hold.is_some() && happened.has_only_played {
+        let resumed = live.resumed(act.times.effective_in(room));
+        return Some(append_live(cx, Change::Resumed, resumed, act));
+    }
+    Some(append_live(cx, Change::SongDeferred, Live { resumes_queue: true, ..live }, act))
+}
+
+/// Holds the station, and so starts the current song, which is a request.
+fn interrupt(cx: &mut dyn Context, live: &Live, first: u64, act: Act<'_>) -> Vec<Event> {
+    let held = live.held(Hold::Interrupted, act.times.effective_in(&cx.rooms[act.code]));
+    let mut events = cx.bring_requests_forward(first, act);
+    events.push(append_live(cx, Change::Held, held, act));
+    events
 }

@@ -2,27 +2,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::RoomOrders;
 use crate::event::{Entry, Repeat};
 use crate::library::{Cursor, Selection, in_play_order};
 use crate::limits::QUEUE_ENTRIES_MAX;
 use crate::order::{List, Order, Row, RowId, Slot};
 use crate::room::Room;
-use crate::shard::Shard;
+use crate::shard::Core;
+use crate::shard::features::View;
 use crate::time::SharedTime;
 use crate::wire::log::v1::{ListPlan, Placement, RequestGroup};
 
-impl Shard {
+impl RoomOrders {
     /// Builds a room's first order. Each queue entry becomes a request with the entry's number.
-    pub(super) fn adopt(&self, room: &Room, time: SharedTime) -> Order {
+    pub(super) fn adopt(&self, view: View<'_>, room: &Room, time: SharedTime) -> Order {
         let queue = room.queue_at(time);
-        let radio = self.library.radio.room(room.code());
+        let radio = view.library.radio.room(room.code());
         let row = |(rank, entry): (u64, &Entry)| {
             let placement = match radio.is_some_and(|radio| radio.entries.contains(&entry.id)) {
                 true => Placement::Pick,
                 false if room.is_pinned(entry.id) => Placement::Pinned,
                 false => Placement::InTurn,
             };
-            Row { rank, placement, album_gain: self.album_gain_in(entry), ..Row::of_entry(entry) }
+            Row { rank, placement, album_gain: view.album_gain_in(entry), ..Row::of_entry(entry) }
         };
         let mut rows = (0..).zip(&queue).map(row);
         let current = rows.next();
@@ -37,41 +39,27 @@ impl Shard {
             next_row: room.next_entry_at(time).0,
             ..Order::default()
         };
-        for cursor in self.cursors_of(room.code()) {
+        for cursor in view.library.rooms.cursors_of(room.code()) {
             match cursor.plan.background {
-                true => self.adopt_list(&mut order, cursor, room, &queue),
-                false => self.adopt_album(&mut order, cursor, room),
+                true => self.adopt_list(view, &mut order, cursor, room, &queue),
+                false => adopt_album(view, &mut order, cursor, room),
             }
         }
         order
     }
 
-    /// Requests the songs of an album that its cursor has not queued yet, behind its last entry.
-    fn adopt_album(&self, order: &mut Order, cursor: &Cursor, room: &Room) {
-        let plan = &cursor.plan;
-        let group = cursor.id.0;
-        let is_own = |row: &Row| cursor.entries.iter().any(|it| RowId::Request(it.0) == row.id);
-        order.requests.iter_mut().filter(|row| is_own(row)).for_each(|row| row.group = group);
-        let at = match order.requests.iter().rposition(is_own) {
-            Some(last) => last + 1,
-            None if order.current.iter().any(is_own) => 0,
-            None => order.requests.len(),
-        };
-        let left = self.cursor_songs(cursor, room).into_iter().filter(|it| !has_taken(cursor, *it));
-        let rows = left.map(|slot| Row { group, ..Row::of_item(Some(slot.item), &cursor.by) });
-        let rows: Vec<Row> = rows.take(QUEUE_ENTRIES_MAX).map(|row| order.numbered(row)).collect();
-        order.requests.splice(at..at, rows);
-        (0..).zip(&mut order.requests).for_each(|(rank, row)| row.rank = rank);
-        let selection = plan.selection.clone();
-        let title = plan.title.clone();
-        order.groups.push(RequestGroup { id: group, selection, title, shuffle: plan.seed != 0 });
-    }
-
     /// The list goes on with its waiting entries as they stand, and then with the songs that it had not taken.
-    fn adopt_list(&self, order: &mut Order, cursor: &Cursor, room: &Room, queue: &[Entry]) {
+    fn adopt_list(
+        &self,
+        view: View<'_>,
+        order: &mut Order,
+        cursor: &Cursor,
+        room: &Room,
+        queue: &[Entry],
+    ) {
         let plan = &cursor.plan;
-        let songs = self.cursor_songs(cursor, room);
-        let (current, waiting) = self.adopt_entries(order, cursor, room, queue, &songs);
+        let songs = cursor_songs(view, cursor, room);
+        let (current, waiting) = adopt_entries(view.core, order, cursor, room, queue, &songs);
         let selection = plan.selection.clone();
         let title = plan.title.clone();
         let list_plan = ListPlan { selection, title, ..ListPlan::default() };
@@ -101,53 +89,74 @@ impl Shard {
             list.stop(|slot| waiting.contains(&slot.key));
         }
         order.list = Some(list);
-        self.renew_excerpt(room.code(), order);
+        self.renew_excerpt(view, room.code(), order);
     }
+}
 
-    /// Takes a cursor's entries out of the requests. Returns its current song, and the keys of the waiting ones.
-    fn adopt_entries(
-        &self,
-        order: &mut Order,
-        cursor: &Cursor,
-        room: &Room,
-        queue: &[Entry],
-        songs: &[Slot],
-    ) -> (Option<Slot>, Vec<u32>) {
-        let mut taken = BTreeMap::<_, Vec<Slot>>::new();
-        for slot in songs.iter().filter(|slot| has_taken(cursor, **slot)) {
-            let track = self.library.item(slot.item).and_then(|item| item.track);
-            taken.entry(track).or_default().push(*slot);
-        }
-        let mut current = None;
-        let mut waiting = Vec::new();
-        let mut adopted = BTreeSet::new();
-        for (at, entry) in queue.iter().enumerate().rev() {
-            let is_own = cursor.entries.contains(&entry.id);
-            // Repeat has queued its played songs again, and the list's next pass has them.
-            let is_repeated = room.repeat() == Repeat::All && entry.added_by == cursor.by;
-            let slots = taken.get_mut(&Some(entry.track)).filter(|_| is_own || is_repeated);
-            let Some(slot) = slots.and_then(Vec::pop) else { continue };
-            if at == 0 {
-                current = Some(slot);
-                continue;
-            }
-            adopted.extend(order.entries.insert(entry.id, RowId::List(slot.key)));
-            if is_own || cursor.has_ended {
-                waiting.insert(0, slot.key);
-            }
-        }
-        order.requests.retain(|row| !adopted.contains(&row.id));
-        (current, waiting)
-    }
+/// Requests the songs of an album that its cursor has not queued yet, behind its last entry.
+fn adopt_album(view: View<'_>, order: &mut Order, cursor: &Cursor, room: &Room) {
+    let plan = &cursor.plan;
+    let group = cursor.id.0;
+    let is_own = |row: &Row| cursor.entries.iter().any(|it| RowId::Request(it.0) == row.id);
+    order.requests.iter_mut().filter(|row| is_own(row)).for_each(|row| row.group = group);
+    let at = match order.requests.iter().rposition(is_own) {
+        Some(last) => last + 1,
+        None if order.current.iter().any(is_own) => 0,
+        None => order.requests.len(),
+    };
+    let left = cursor_songs(view, cursor, room).into_iter().filter(|it| !has_taken(cursor, *it));
+    let rows = left.map(|slot| Row { group, ..Row::of_item(Some(slot.item), &cursor.by) });
+    let rows: Vec<Row> = rows.take(QUEUE_ENTRIES_MAX).map(|row| order.numbered(row)).collect();
+    order.requests.splice(at..at, rows);
+    (0..).zip(&mut order.requests).for_each(|(rank, row)| row.rank = rank);
+    let selection = plan.selection.clone();
+    let title = plan.title.clone();
+    order.groups.push(RequestGroup { id: group, selection, title, shuffle: plan.seed != 0 });
+}
 
-    /// A cursor's songs in its order, from its first song on.
-    fn cursor_songs(&self, cursor: &Cursor, room: &Room) -> Vec<Slot> {
-        let viewer = self.viewer(cursor.by.id(), false, Some(room.code()));
-        let members = Selection::parse(&cursor.plan.selection)
-            .map(|selection| self.members_to_play(&viewer, selection, cursor.plan.seed != 0));
-        let members = in_play_order(&cursor.plan, members.unwrap_or_default());
-        members.iter().map(|member| Slot::new(member.key as u32, member.item.id)).collect()
+/// Takes a cursor's entries out of the requests. Returns its current song, and the keys of the waiting ones.
+fn adopt_entries(
+    core: &Core,
+    order: &mut Order,
+    cursor: &Cursor,
+    room: &Room,
+    queue: &[Entry],
+    songs: &[Slot],
+) -> (Option<Slot>, Vec<u32>) {
+    let mut taken = BTreeMap::<_, Vec<Slot>>::new();
+    for slot in songs.iter().filter(|slot| has_taken(cursor, **slot)) {
+        let track = core.library.item(slot.item).and_then(|item| item.track);
+        taken.entry(track).or_default().push(*slot);
     }
+    let mut current = None;
+    let mut waiting = Vec::new();
+    let mut adopted = BTreeSet::new();
+    for (at, entry) in queue.iter().enumerate().rev() {
+        let is_own = cursor.entries.contains(&entry.id);
+        // Repeat has queued its played songs again, and the list's next pass has them.
+        let is_repeated = room.repeat() == Repeat::All && entry.added_by == cursor.by;
+        let slots = taken.get_mut(&Some(entry.track)).filter(|_| is_own || is_repeated);
+        let Some(slot) = slots.and_then(Vec::pop) else { continue };
+        if at == 0 {
+            current = Some(slot);
+            continue;
+        }
+        adopted.extend(order.entries.insert(entry.id, RowId::List(slot.key)));
+        if is_own || cursor.has_ended {
+            waiting.insert(0, slot.key);
+        }
+    }
+    order.requests.retain(|row| !adopted.contains(&row.id));
+    (current, waiting)
+}
+
+/// A cursor's songs in its order, from its first song on.
+fn cursor_songs(view: View<'_>, cursor: &Cursor, room: &Room) -> Vec<Slot> {
+    let viewer = view.viewer(cursor.by.id(), false, Some(room.code()));
+    let members = Selection::parse(&cursor.plan.selection)
+        .map(|selection| view.members_to_play(&viewer, selection, cursor.plan.seed != 0));
+    let members = in_play_order(&cursor.plan, members.unwrap_or_default());
+    members.iter().map(|member| Slot::new(member.key as u32, member.item.id)).collect()
 }
 
 fn has_taken(cursor: &Cursor, slot: Slot) -> bool {

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::Act;
 use super::entries::Cause;
 use super::requests::Added;
+use super::{Context, RoomOrders, commands};
+use crate::answer::{Count, Encode, Revised};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
@@ -13,51 +14,74 @@ use crate::ids::{EntryId, RoomCode, check_user_name};
 use crate::library::ItemId;
 use crate::order::{Order, Row, RowId};
 use crate::rules::Role;
-use crate::shard::answers::{Answer, Sender};
-use crate::shard::{Applied, Shard, Times};
+use crate::shard::Core;
+use crate::shard::answers::Proposal;
+use crate::shard::features::{Act, View};
 use crate::wire::log::v1 as log;
 use log::change_order::Kind;
 
 /// For a check of rights: an entry that is neither current nor the sender's.
 pub(super) const ANY: EntryId = EntryId(0);
 
-/// The events, and the value of the answer.
-type Changed = Result<(Vec<Event>, usize), Rejection>;
+/// What a change reports besides the room's revision.
+pub(in crate::shard) enum Report {
+    Nothing,
+    /// The first new entry.
+    Entry(EntryId),
+    /// The upvotes of a row, or the requests that came back or went.
+    Count(Count),
+}
 
-impl Shard {
-    /// Answers with the room's revision, and with the first new entry or a count.
-    pub(in crate::shard::features) fn change_order(
+impl Encode for Report {
+    fn encode(self) -> u64 {
+        match self {
+            Self::Nothing => 0,
+            Self::Entry(entry) => entry.encode(),
+            Self::Count(count) => count.encode(),
+        }
+    }
+}
+
+type Changed = Result<(Vec<Event>, Report), Rejection>;
+
+impl RoomOrders {
+    pub(in crate::shard) fn change_order(
         &mut self,
+        cx: &mut dyn Context,
         change: &log::ChangeOrder,
-        sender: &Sender,
-        times: Times,
-        applied: &mut Applied,
-    ) -> Result<Answer, Rejection> {
+        proposal: Proposal<'_>,
+    ) -> Result<Revised<Report>, Rejection> {
+        let Proposal { sender, times, applied, .. } = proposal;
         let code = &RoomCode::parse(&change.room).map_err(Malformed::from)?;
         let act = Act { code, by: &sender.author, times };
         let excerpt = change.excerpt.as_ref();
         let (events, value) = match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
-            Kind::Fill(fill) => (self.fill(ItemId(fill.unplayable), excerpt, act)?, 0),
+            Kind::Fill(fill) => {
+                (self.fill(cx, ItemId(fill.unplayable), excerpt, act)?, Report::Nothing)
+            }
             kind => {
                 check_user_name(act.by).map_err(Malformed::from)?;
-                self.expect_role(code, act.by, Role::Listener)?;
+                cx.expect_role(code, act.by, Role::Listener)?;
                 self.expect_no_later_edit(change.undoes, act)?;
-                self.edit_order(kind, excerpt, act).inspect(|_| self.mark_used(code, times))?
+                let edited = self.edit_order(cx, kind, excerpt, act)?;
+                cx.mark_used(code, times);
+                edited
             }
         };
         if !events.is_empty() {
             applied.events.push((code.clone(), events));
         }
-        Ok(Answer { revision: self.rooms[code].revision().0, value: value as u64 })
+        Ok(Revised { revision: cx.rooms[code].revision().0, value })
     }
 
     fn fill(
         &mut self,
+        cx: &mut dyn Context,
         unplayable: ItemId,
         excerpt: Option<&log::Excerpt>,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
-        let mut order = self.order_for(act)?;
+        let mut order = self.order_for(cx.view(), act)?;
         let total =
             |order: &Order| order.requests.len() + order.list().map_or(0, |it| it.total as usize);
         let before = total(&order);
@@ -80,68 +104,77 @@ impl Shard {
             order.remove(row.id)?;
         }
         let cause = if total(&order) == before { Cause::Upkeep } else { Cause::Edit(None) };
-        Ok(self.store_order(order, cause, act))
+        Ok(self.store_order(cx, order, cause, act))
     }
 
-    fn edit_order(&mut self, kind: &Kind, excerpt: Option<&log::Excerpt>, act: Act<'_>) -> Changed {
-        let uncounted = |events| (events, 0);
+    fn edit_order(
+        &mut self,
+        cx: &mut dyn Context,
+        kind: &Kind,
+        excerpt: Option<&log::Excerpt>,
+        act: Act<'_>,
+    ) -> Changed {
+        let uncounted = |events| (events, Report::Nothing);
         match kind {
             Kind::StartList(start) => {
-                let added = self.start_list(start, excerpt, act);
-                self.with_first_entry(added, act)
+                let added = self.start_list(cx, start, excerpt, act);
+                self.with_first_entry(cx, added, act)
             }
             Kind::RequestSongs(asked) => {
-                let added = self.request_songs(asked, act);
-                self.with_first_entry(added, act)
+                let added = self.request_songs(cx, asked, act);
+                self.with_first_entry(cx, added, act)
             }
-            Kind::Shuffle(seed) => self.set_shuffle(*seed, excerpt, act).map(uncounted),
+            Kind::Shuffle(seed) => self.set_shuffle(cx, *seed, excerpt, act).map(uncounted),
             Kind::UndoClear(_) => {
-                self.expect_right(&Command::Clear, act)?;
-                self.expect_requests_open(act.code)?;
-                self.undo_clear(self.order_for(act)?, act)
+                self.expect_right(cx.view(), &Command::Clear, act)?;
+                cx.expect_requests_open(act.code)?;
+                let order = self.order_for(cx.view(), act)?;
+                let (events, restored) = self.undo_clear(cx, order, act)?;
+                Ok((events, Report::Count(Count::of(restored))))
             }
             Kind::UndoList(_) => {
-                self.expect_right(&Command::Clear, act)?;
-                self.expect_requests_open(act.code)?;
-                self.undo_list(act).map(uncounted)
+                self.expect_right(cx.view(), &Command::Clear, act)?;
+                cx.expect_requests_open(act.code)?;
+                self.undo_list(cx, act).map(uncounted)
             }
             Kind::EndList(_) => {
-                self.expect_right(&Command::Clear, act)?;
-                self.expect_requests_open(act.code)?;
-                Ok(uncounted(self.end_list(act)))
+                self.expect_right(cx.view(), &Command::Clear, act)?;
+                cx.expect_requests_open(act.code)?;
+                Ok(uncounted(self.end_list(cx, act)))
             }
-            Kind::Restore(row) if self.owns_requests() && parse(row)?.key().is_none() => {
-                self.restore_request(parse(row)?, act).map(uncounted)
+            Kind::Restore(row) if cx.owns_requests() && parse(row)?.key().is_none() => {
+                self.restore_request(cx, parse(row)?, act).map(uncounted)
             }
-            Kind::Restore(row) => self.restore_to_list(row, excerpt, act).map(uncounted),
-            Kind::WithdrawVote(_) => Ok(uncounted(self.withdraw_vote(act))),
-            Kind::Upvote(row) => self.upvote(parse(row)?, true, act),
-            Kind::WithdrawUpvote(row) => self.upvote(parse(row)?, false, act),
-            Kind::RemoveGroup(row) => self.remove_group(parse(row)?, excerpt, act),
+            Kind::Restore(row) => self.restore_to_list(cx, row, excerpt, act).map(uncounted),
+            Kind::WithdrawVote(_) => Ok(uncounted(self.withdraw_vote(cx, act))),
+            Kind::Upvote(row) => self.upvote(cx, parse(row)?, true, act),
+            Kind::WithdrawUpvote(row) => self.upvote(cx, parse(row)?, false, act),
+            Kind::RemoveGroup(row) => self.remove_group(cx, parse(row)?, excerpt, act),
             Kind::Play(row)
             | Kind::Remove(row)
             | Kind::Next(row)
             | Kind::Move(log::MoveRow { row, .. }) => {
-                self.edit_row(kind, parse(row)?, excerpt, act).map(uncounted)
+                self.edit_row(cx, kind, parse(row)?, excerpt, act).map(uncounted)
             }
             Kind::Fill(_) => Err(Malformed::Contradiction("a fill by a person").into()),
         }
     }
 
-    fn with_first_entry(&mut self, added: Added, act: Act<'_>) -> Changed {
+    fn with_first_entry(&mut self, cx: &mut dyn Context, added: Added, act: Act<'_>) -> Changed {
         let (mut events, entry) = added?;
-        events.extend(self.start_at_position(act.code, entry, act.by, act.times));
-        Ok((events, entry.0 as usize))
+        events.extend(cx.start_at_position(self, act.code, entry, act.by, act.times));
+        Ok((events, Report::Entry(entry)))
     }
 
     fn edit_row(
         &mut self,
+        cx: &mut dyn Context,
         kind: &Kind,
         id: RowId,
         excerpt: Option<&log::Excerpt>,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
-        let mut order = self.order_for(act)?;
+        let mut order = self.order_for(cx.view(), act)?;
         take_excerpt(&mut order, excerpt)?;
         let row = order.expect_row(id)?;
         let before = match kind {
@@ -152,7 +185,7 @@ impl Shard {
             _ => None,
         };
         let before = before.map(|row| row.id);
-        let entry_of = |row| self.waiting_entry(&order, row, act);
+        let entry_of = |row| commands::waiting_entry(cx, &order, row, act);
         let entry = entry_of(id).unwrap_or(ANY);
         let command = match kind {
             Kind::Play(_) => Command::Jump { entry },
@@ -160,21 +193,23 @@ impl Shard {
             _ => Command::Move { entry, before: before.and_then(entry_of) },
         };
         if let Command::Remove { .. } = command {
-            self.expect_remove(&row, act)?;
+            self.expect_remove(cx.view(), &row, act)?;
         } else {
-            self.expect_right(&command, act)?;
+            self.expect_right(cx.view(), &command, act)?;
             // The list has what its author may play. Others can't choose from it what they may not see.
             if let Some(item) = row.item.filter(|_| entry == ANY && id.key().is_some()) {
-                self.item_for(&self.viewer(act.by.id(), false, Some(act.code)), item)?;
+                cx.view().item_for(&cx.view().viewer(act.by.id(), false, Some(act.code)), item)?;
             }
         }
         match command {
-            _ if self.has_plain_queue(act) => self.edit(act.code, &command, act.by, act.times),
-            Command::Jump { .. } => self.play_row(id, order, act),
-            Command::Remove { .. } => self.remove_row(id, order, act),
+            _ if self.has_plain_queue(cx, act) => {
+                cx.edit(self, act.code, &command, act.by, act.times)
+            }
+            Command::Jump { .. } => self.play_row(cx, id, order, act),
+            Command::Remove { .. } => self.remove_row(cx, id, order, act),
             _ => {
                 let unpins = matches!(kind, Kind::Move(moved) if moved.unpin);
-                self.move_row(id, before, unpins, order, act)
+                self.move_row(cx, id, before, unpins, order, act)
             }
         }
     }
@@ -182,116 +217,130 @@ impl Shard {
     /// Undoes the removal of a song of the list, or its move to the requests.
     fn restore_to_list(
         &mut self,
+        cx: &mut dyn Context,
         row: &str,
         excerpt: Option<&log::Excerpt>,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
-        let mut order = self.order_for(act)?;
+        let mut order = self.order_for(cx.view(), act)?;
         let moved = RowId::parse(row).filter(|id| order.is_taken_from_list(*id));
-        if let Some(id) = moved.filter(|_| self.has_controls()) {
-            self.expect_right(&Command::Move { entry: ANY, before: None }, act)?;
+        if let Some(id) = moved.filter(|_| cx.has_controls()) {
+            self.expect_right(cx.view(), &Command::Move { entry: ANY, before: None }, act)?;
             take_excerpt(&mut order, excerpt)?;
             order.return_to_list(id, act.by)?;
         } else {
-            self.expect_right(&Command::Remove { entry: ANY }, act)?;
+            self.expect_right(cx.view(), &Command::Remove { entry: ANY }, act)?;
             order.put_back(parse(row)?)?;
         }
-        Ok(self.store_edit(order, None, act))
+        Ok(self.store_edit(cx, order, None, act))
     }
 
     fn set_shuffle(
         &mut self,
+        cx: &mut dyn Context,
         seed: u64,
         excerpt: Option<&log::Excerpt>,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
-        self.expect_right(&Command::Shuffle { seed }, act)?;
-        let mut order = self.order_for(act)?;
+        self.expect_right(cx.view(), &Command::Shuffle { seed }, act)?;
+        let mut order = self.order_for(cx.view(), act)?;
         match order.list() {
             None if seed == 0 => Ok(Vec::new()),
-            None => self.edit(act.code, &Command::Shuffle { seed }, act.by, act.times),
+            None => cx.edit(self, act.code, &Command::Shuffle { seed }, act.by, act.times),
             Some(list) if (list.seed == 0) == (seed == 0) => Ok(Vec::new()),
             Some(_) => {
                 order.set_shuffle(seed);
                 take_excerpt(&mut order, Some(excerpt.ok_or_else(outdated)?))?;
-                Ok(self.store_shuffled(seed, order, act))
+                Ok(self.store_shuffled(cx, seed, order, act))
             }
         }
     }
 
-    fn upvote(&mut self, row: RowId, is_on: bool, act: Act<'_>) -> Changed {
-        self.expect_right(&Command::Vote { entry: ANY, present: 0 }, act)?;
-        let mut order = self.order_for(act)?;
+    fn upvote(&mut self, cx: &mut dyn Context, row: RowId, is_on: bool, act: Act<'_>) -> Changed {
+        self.expect_right(cx.view(), &Command::Vote { entry: ANY, present: 0 }, act)?;
+        let mut order = self.order_for(cx.view(), act)?;
         let before = order.row(row).map(|row| row.upvotes.len());
         let count = order.set_upvote(row, act.by, is_on)?;
-        self.features.orders.current.expect_space(act.code, &order)?;
+        self.current.expect_space(act.code, &order)?;
         let is_news = before != Some(count);
-        Ok((if is_news { self.store_edit(order, None, act) } else { Vec::new() }, count))
+        let events = if is_news { self.store_edit(cx, order, None, act) } else { Vec::new() };
+        Ok((events, Report::Count(Count::of(count))))
     }
 
-    fn remove_group(&mut self, id: RowId, excerpt: Option<&log::Excerpt>, act: Act<'_>) -> Changed {
-        let mut order = self.order_for(act)?;
+    fn remove_group(
+        &mut self,
+        cx: &mut dyn Context,
+        id: RowId,
+        excerpt: Option<&log::Excerpt>,
+        act: Act<'_>,
+    ) -> Changed {
+        let mut order = self.order_for(cx.view(), act)?;
         let row = order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id));
-        let Some(row) = row.filter(|row| row.group != 0 || self.uploaded_album(row).is_some())
+        let Some(row) = row.filter(|row| row.group != 0 || uploaded_album(cx, row).is_some())
         else {
-            return Ok((self.edit_row(&Kind::Remove(id.to_string()), id, excerpt, act)?, 1));
+            let events = self.edit_row(cx, &Kind::Remove(id.to_string()), id, excerpt, act)?;
+            return Ok((events, Report::Count(Count(1))));
         };
-        self.expect_remove(&row, act)?;
+        self.expect_remove(cx.view(), &row, act)?;
         let is_with_it = |other: &mut Row| match row.group {
-            0 => other.by == row.by && self.uploaded_album(other) == self.uploaded_album(&row),
+            0 => other.by == row.by && uploaded_album(cx, other) == uploaded_album(cx, &row),
             group => other.group == group,
         };
         let removed: BTreeSet<_> =
             order.requests.extract_if(.., is_with_it).map(|it| it.id).collect();
-        if !self.has_plain_queue(act) {
-            return Ok((self.store_edit(order, None, act), removed.len()));
+        let report = Report::Count(Count::of(removed.len()));
+        if !self.has_plain_queue(cx, act) {
+            return Ok((self.store_edit(cx, order, None, act), report));
         }
-        if let Some(before) = self.order_with_notes(act) {
-            self.note_removals(&before, &order, act);
+        if let Some(before) = self.order_with_notes(cx.view(), act) {
+            self.note_removals(cx, &before, &order, act);
         }
         let entries = order.entries.into_iter().filter(|(_, row)| removed.contains(row));
         let kinds = entries.map(|(entry, _)| EventKind::Removed { entry });
-        Ok((
-            kinds.map(|kind| self.append(act.code, kind, act.by, act.times)).collect(),
-            removed.len(),
-        ))
+        let events = kinds.map(|kind| cx.append(self, act.code, kind, act.by, act.times)).collect();
+        Ok((events, report))
     }
 
-    /// Files are requested one by one, so only their tags say that they are an album.
-    fn uploaded_album(&self, row: &Row) -> Option<Album<'_>> {
-        let is_upload = row.item.is_none() && row.placement != log::Placement::Pick;
-        self.songs.get(&row.track.filter(|_| is_upload)?)?.from_album()
-    }
-
-    fn withdraw_vote(&mut self, act: Act<'_>) -> Vec<Event> {
-        let room = &self.rooms[act.code];
+    fn withdraw_vote(&mut self, cx: &mut dyn Context, act: Act<'_>) -> Vec<Event> {
+        let room = &cx.rooms[act.code];
         let times = act.times.without_lead();
         let heard = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
         let heard = room.current_live().map(|live| live.stream).or(heard);
         let voted = heard.filter(|entry| room.votes(*entry).voters.contains(act.by));
         let kind = voted.map(|entry| EventKind::VoteWithdrawn { entry });
-        Vec::from_iter(kind.map(|kind| self.append(act.code, kind, act.by, times)))
+        Vec::from_iter(kind.map(|kind| cx.append(self, act.code, kind, act.by, times)))
     }
 
     /// Whether each row is a queue entry and nothing more.
-    fn has_plain_queue(&self, act: Act<'_>) -> bool {
-        self.stored_order(act.code).is_none() && self.cursors_of(act.code).is_empty()
+    fn has_plain_queue(&self, core: &Core, act: Act<'_>) -> bool {
+        self.stored_order(act.code).is_none() && core.library.rooms.cursors_of(act.code).is_empty()
     }
 
-    fn expect_remove(&self, row: &Row, act: Act<'_>) -> Result<(), Rejection> {
+    fn expect_remove(&self, view: View<'_>, row: &Row, act: Act<'_>) -> Result<(), Rejection> {
         match row.by == *act.by {
-            true => self.expect_role(act.code, act.by, Role::FOR_OWN_SONGS),
+            true => view.expect_role(act.code, act.by, Role::FOR_OWN_SONGS),
             false if row.by.is_announcement() => {
-                self.expect_role(act.code, act.by, Role::FOR_ANNOUNCEMENTS)
+                view.expect_role(act.code, act.by, Role::FOR_ANNOUNCEMENTS)
             }
-            false => self.expect_right(&Command::Remove { entry: ANY }, act),
+            false => self.expect_right(view, &Command::Remove { entry: ANY }, act),
         }
     }
 
-    pub(super) fn expect_right(&self, command: &Command, act: Act<'_>) -> Result<(), Rejection> {
-        let person = act.by.id().and_then(|id| self.people.get(id));
-        Ok(self.may(person, act.by, act.code, command, act.times.audible)?)
+    pub(super) fn expect_right(
+        &self,
+        view: View<'_>,
+        command: &Command,
+        act: Act<'_>,
+    ) -> Result<(), Rejection> {
+        let person = act.by.id().and_then(|id| view.people.get(id));
+        Ok(view.may(self, person, act.by, act.code, command, act.times.audible)?)
     }
+}
+
+/// Files are requested one by one, so only their tags say that they are an album.
+fn uploaded_album<'a>(core: &'a Core, row: &Row) -> Option<Album<'a>> {
+    let is_upload = row.item.is_none() && row.placement != log::Placement::Pick;
+    core.songs.get(&row.track.filter(|_| is_upload)?)?.from_album()
 }
 
 fn take_excerpt(order: &mut Order, excerpt: Option<&log::Excerpt>) -> Result<(), Rejection> {

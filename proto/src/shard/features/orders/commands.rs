@@ -1,7 +1,7 @@
 //! What the controls of a room do to its order. The callers have checked the rights.
 
-use super::Act;
 use super::entries::Cause;
+use super::{Context, RoomOrders, requests, songs};
 use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::error_code::ErrorCode;
@@ -9,17 +9,19 @@ use crate::event::{Event, EventKind};
 use crate::ids::EntryId;
 use crate::order::{Order, RowId};
 use crate::rules::Role;
-use crate::shard::Shard;
+use crate::shard::Core;
+use crate::shard::features::{Act, View};
 use crate::wire::log::v1::Placement;
 
 type Changed = Result<Vec<Event>, Rejection>;
 
-impl Shard {
+impl RoomOrders {
     /// Applies a command to a room that has an order. `validated` is what it would do to the queue alone.
     ///
     /// `None`: the command does not concern the order.
     pub(in crate::shard) fn command_order(
         &mut self,
+        cx: &mut dyn Context,
         command: &Command,
         validated: &Result<Option<EventKind>, Rejection>,
         act: Act<'_>,
@@ -29,37 +31,36 @@ impl Shard {
             Err(Rejection::NoHistory) => None,
             validated => validated.clone()?,
         };
-        let mut order = self.order_for(act)?;
+        let mut order = self.order_for(cx.view(), act)?;
         let row = |entry| {
             let row = order.row_of(entry).filter(|row| order.row(*row).is_some());
             row.ok_or(Rejection::EntryUnknown(entry))
         };
-        let is_heard =
-            |entry| self.rooms[act.code].position_at(entry, act.times.audible) == Some(0);
-        let has_source = order.list().is_some() || self.station(act.code).is_some();
+        let is_heard = |entry| cx.rooms[act.code].position_at(entry, act.times.audible) == Some(0);
+        let has_source = order.list().is_some() || cx.library.radio.station(act.code).is_some();
         let events = match (command, kind) {
             (Command::Enqueue { next, .. }, Some(EventKind::Enqueued { entry, .. })) => {
-                self.request_song(&entry.song, None, *next, act)?.0
+                self.request_song(cx, &entry.song, None, *next, act)?.0
             }
             (_, Some(kind @ (EventKind::Skipped { entry } | EventKind::Removed { entry })))
                 if is_heard(entry) =>
             {
-                self.end_current(order, entry, kind, act)?
+                self.end_current(cx, order, entry, kind, act)?
             }
             (_, Some(kind @ EventKind::Voted { entry, votes, needed })) if votes >= needed => {
-                self.end_current(order, entry, kind, act)?
+                self.end_current(cx, order, entry, kind, act)?
             }
-            (&Command::Remove { entry }, _) => self.remove_row(row(entry)?, order, act)?,
+            (&Command::Remove { entry }, _) => self.remove_row(cx, row(entry)?, order, act)?,
             (&Command::Move { entry, before }, _) => {
-                self.move_row(row(entry)?, before.map(row).transpose()?, false, order, act)?
+                self.move_row(cx, row(entry)?, before.map(row).transpose()?, false, order, act)?
             }
-            (_, Some(EventKind::Jumped { entry })) => self.play_row(row(entry)?, order, act)?,
-            (Command::Back { .. }, _) => self.go_back(order, act)?,
-            (&Command::Shuffle { seed }, _) => self.shuffle(seed.max(1), order, act),
+            (_, Some(EventKind::Jumped { entry })) => self.play_row(cx, row(entry)?, order, act)?,
+            (Command::Back { .. }, _) => self.go_back(cx, order, act)?,
+            (&Command::Shuffle { seed }, _) => self.shuffle(cx, seed.max(1), order, act),
             (Command::Clear, _) if has_source || order.upcoming().next().is_some() => {
-                self.remember_cleared(act);
+                self.remember_cleared(cx.view(), act);
                 order.clear();
-                self.store_edit(order, Some(EventKind::Cleared), act)
+                self.store_edit(cx, order, Some(EventKind::Cleared), act)
             }
             _ => return Ok(None),
         };
@@ -67,20 +68,19 @@ impl Shard {
     }
 
     /// Picks may have got new entries, which their radio has to know in order to withdraw them.
-    pub(super) fn follow_picks(&mut self, act: Act<'_>) {
+    pub(super) fn follow_picks(&self, cx: &mut dyn Context, act: Act<'_>) {
         let Some(order) = self.stored_order(act.code) else { return };
         let picks =
             order.current.iter().chain(&order.picks).filter(|row| row.placement == Placement::Pick);
         let entries =
             order.entries.iter().filter(|(_, id)| picks.clone().any(|row| row.id == **id));
         let entries: Vec<EntryId> = entries.map(|(entry, _)| *entry).collect();
-        if self.library.radio.room(act.code).is_some() {
-            self.library.radio.room_mut(act.code).entries = entries;
-        }
+        cx.set_picks(act.code, entries);
     }
 
     fn end_current(
         &mut self,
+        cx: &mut dyn Context,
         mut order: Order,
         heard: EntryId,
         kind: EventKind,
@@ -89,7 +89,7 @@ impl Shard {
         // The song is over, and only plays until the next one is copied. The DJ who skipped it may go on to skip that one.
         if let Some(switch) = &order.switch {
             let is_own = switch.by == *act.by || switch.by == Author::default();
-            let is_dj = self.expect_role(act.code, act.by, Role::Dj).is_ok();
+            let is_dj = cx.expect_role(act.code, act.by, Role::Dj).is_ok();
             if !(is_own && is_dj && matches!(kind, EventKind::Skipped { .. })) {
                 return Err(Rejection::AlreadySkipped(heard));
             }
@@ -100,23 +100,36 @@ impl Shard {
             order.remove(row.id)?;
         }
         order.leave();
-        self.record_feedback(act.code, &kind, act.by, act.times);
-        Ok(self.store_order(order, Cause::Skip(kind), act))
+        cx.record_feedback(self, act.code, &kind, act.by, act.times);
+        Ok(self.store_order(cx, order, Cause::Skip(kind), act))
     }
 
-    pub(super) fn play_row(&mut self, row: RowId, mut order: Order, act: Act<'_>) -> Changed {
+    pub(super) fn play_row(
+        &mut self,
+        cx: &mut dyn Context,
+        row: RowId,
+        mut order: Order,
+        act: Act<'_>,
+    ) -> Changed {
         order.jump(row)?;
-        Ok(self.store_order(order, Cause::Jump, act))
+        Ok(self.store_order(cx, order, Cause::Jump, act))
     }
 
-    pub(super) fn remove_row(&mut self, row: RowId, mut order: Order, act: Act<'_>) -> Changed {
-        let kind = self.waiting_entry(&order, row, act).map(|entry| EventKind::Removed { entry });
+    pub(super) fn remove_row(
+        &mut self,
+        cx: &mut dyn Context,
+        row: RowId,
+        mut order: Order,
+        act: Act<'_>,
+    ) -> Changed {
+        let kind = waiting_entry(cx, &order, row, act).map(|entry| EventKind::Removed { entry });
         order.remove(row)?;
-        Ok(self.store_edit(order, kind, act))
+        Ok(self.store_edit(cx, order, kind, act))
     }
 
     pub(super) fn move_row(
         &mut self,
+        cx: &mut dyn Context,
         row: RowId,
         before: Option<RowId>,
         unpins: bool,
@@ -125,66 +138,82 @@ impl Shard {
     ) -> Changed {
         if row.key().is_some() && order.requests.iter().any(|it| Some(it.id) == before) {
             // It becomes the sender's request.
-            let viewer = self.viewer(act.by.id(), false, Some(act.code));
-            order.expect_row(row)?.item.map(|item| self.item_for(&viewer, item)).transpose()?;
-            self.space_for_requests(&order, act)?;
+            let viewer = cx.view().viewer(act.by.id(), false, Some(act.code));
+            order
+                .expect_row(row)?
+                .item
+                .map(|item| cx.view().item_for(&viewer, item))
+                .transpose()?;
+            requests::space_for_requests(cx, &order, act)?;
         }
-        let entry_of = |row| self.waiting_entry(&order, row, act);
+        let entry_of = |row| waiting_entry(cx, &order, row, act);
         let moved = entry_of(row).filter(|_| before != Some(row));
         let kind = moved.map(|entry| EventKind::Moved { entry, before: before.and_then(entry_of) });
         order.move_row(row, before, act.by)?;
         if unpins {
             order.unpin(row);
         }
-        Ok(self.store_edit(order, kind, act))
+        Ok(self.store_edit(cx, order, kind, act))
     }
 
     /// Shuffles the list, or else the requests.
-    fn shuffle(&mut self, seed: u64, mut order: Order, act: Act<'_>) -> Vec<Event> {
+    fn shuffle(
+        &mut self,
+        cx: &mut dyn Context,
+        seed: u64,
+        mut order: Order,
+        act: Act<'_>,
+    ) -> Vec<Event> {
         if order.list().is_some() {
             order.set_shuffle(seed);
-            self.renew_excerpt(act.code, &mut order);
+            self.renew_excerpt(cx.view(), act.code, &mut order);
         } else if order.requests.len() > 1 {
-            order.shuffle_requests(seed, |row| self.is_spoken(row));
+            order.shuffle_requests(seed, |row| songs::is_spoken(cx, row));
         } else {
             return Vec::new();
         }
-        self.store_shuffled(seed, order, act)
+        self.store_shuffled(cx, seed, order, act)
     }
 
     /// A shuffle leaves out episodes and chapters, so a show or a book stays as it is.
-    pub(super) fn store_shuffled(&mut self, seed: u64, order: Order, act: Act<'_>) -> Vec<Event> {
+    pub(super) fn store_shuffled(
+        &mut self,
+        cx: &mut dyn Context,
+        seed: u64,
+        order: Order,
+        act: Act<'_>,
+    ) -> Vec<Event> {
         if seed != 0 && order.list().is_some_and(|list| list.total + list.unavailable == 0) {
             return Vec::new();
         }
-        self.store_edit(order, (seed != 0).then_some(EventKind::Shuffled { seed }), act)
+        self.store_edit(cx, order, (seed != 0).then_some(EventKind::Shuffled { seed }), act)
     }
 
     /// Keeps what a clear is about to remove. If too much is kept already, this clear can't be undone.
-    pub(in crate::shard) fn remember_cleared(&mut self, act: Act<'_>) {
-        let Some(mut order) = self.order_with_notes(act) else { return };
+    pub(in crate::shard) fn remember_cleared(&mut self, view: View<'_>, act: Act<'_>) {
+        let Some(mut order) = self.order_with_notes(view, act) else { return };
         order.entries.clear();
         order.history.clear();
         order.earlier.clear();
-        order.station = self.station(act.code).cloned();
-        if self.has_controls() {
-            order.kept_at = self.rooms[act.code].revision().0;
+        order.station = view.library.radio.station(act.code).cloned();
+        if view.has_controls() {
+            order.kept_at = view.rooms[act.code].revision().0;
         }
         // Autoplay refills a cleared queue. Clearing only its picks leaves the earlier clear to undo.
         if order.requests.is_empty() && order.list().is_none() && order.station.is_none() {
             return;
         }
-        self.features.orders.cleared.remove(act.code);
-        if self.features.orders.cleared.expect_space(act.code, &order).is_ok() {
-            self.features.orders.cleared.insert(act.code, order);
+        self.cleared.remove(act.code);
+        if self.cleared.expect_space(act.code, &order).is_ok() {
+            self.cleared.insert(act.code, order);
         }
     }
 
     /// The order, with the notes of the queue's entries in their rows.
-    pub(super) fn order_with_notes(&self, act: Act<'_>) -> Option<Order> {
-        let mut order = self.order_for(act).ok()?;
+    pub(super) fn order_with_notes(&self, view: View<'_>, act: Act<'_>) -> Option<Order> {
+        let mut order = self.order_for(view, act).ok()?;
         for (entry, id) in &order.entries {
-            if let Some(note) = self.rooms[act.code].note(*entry)
+            if let Some(note) = view.rooms[act.code].note(*entry)
                 && let Some(row) = order.requests.iter_mut().find(|row| row.id == *id)
             {
                 row.note = note.to_owned();
@@ -194,8 +223,9 @@ impl Shard {
     }
 
     /// Also returns how many requests came back.
-    pub(in crate::shard::features) fn undo_clear(
+    pub(in crate::shard) fn undo_clear(
         &mut self,
+        cx: &mut dyn Context,
         mut order: Order,
         act: Act<'_>,
     ) -> Result<(Vec<Event>, usize), Rejection> {
@@ -205,22 +235,27 @@ impl Shard {
             return Err(Rejection::other(ErrorCode::NoHistory, message));
         };
         order.restore(&cleared)?;
-        let events = self.store_restored(order, act)?;
-        if cleared.station.is_some() {
-            self.library.radio.room_mut(act.code).station = cleared.station;
+        let events = self.store_restored(cx, order, act)?;
+        if let Some(station) = cleared.station {
+            cx.set_station(act.code, station);
         }
-        self.features.orders.cleared.remove(act.code);
+        self.cleared.remove(act.code);
         Ok((events, cleared.requests.len()))
     }
 
     /// Stores an order to which removed requests have returned.
-    pub(super) fn store_restored(&mut self, order: Order, act: Act<'_>) -> Changed {
-        self.features.orders.current.expect_space(act.code, &order)?;
+    pub(super) fn store_restored(
+        &mut self,
+        cx: &mut dyn Context,
+        order: Order,
+        act: Act<'_>,
+    ) -> Changed {
+        self.current.expect_space(act.code, &order)?;
         self.forget_removals(&order, act.code);
         let is_plain = self.stored_order(act.code).is_none()
             && order.list.is_none()
             && order.groups.is_empty();
-        let events = self.store_edit(order, None, act);
+        let events = self.store_edit(cx, order, None, act);
         // A plain queue stays one, unless a song has found no space in it.
         let is_queued = |order: &Order| order.entries.len() > order.requests.len();
         if is_plain && self.stored_order(act.code).is_some_and(is_queued) {
@@ -231,18 +266,26 @@ impl Shard {
 
     pub(super) fn store_edit(
         &mut self,
+        cx: &mut dyn Context,
         order: Order,
         kind: Option<EventKind>,
         act: Act<'_>,
     ) -> Vec<Event> {
-        kind.iter().for_each(|kind| self.record_feedback(act.code, kind, act.by, act.times));
-        self.store_order(order, Cause::Edit(kind), act)
+        if let Some(kind) = &kind {
+            cx.record_feedback(self, act.code, kind, act.by, act.times);
+        }
+        self.store_order(cx, order, Cause::Edit(kind), act)
     }
+}
 
-    /// The first entry of a row behind the current song.
-    pub(super) fn waiting_entry(&self, order: &Order, row: RowId, act: Act<'_>) -> Option<EntryId> {
-        let room = &self.rooms[act.code];
-        let waiting = room.queue_at(act.times.effective_in(room)).into_iter().skip(1);
-        waiting.map(|entry| entry.id).find(|entry| order.row_of(*entry) == Some(row))
-    }
+/// The first entry of a row behind the current song.
+pub(super) fn waiting_entry(
+    core: &Core,
+    order: &Order,
+    row: RowId,
+    act: Act<'_>,
+) -> Option<EntryId> {
+    let room = &core.rooms[act.code];
+    let waiting = room.queue_at(act.times.effective_in(room)).into_iter().skip(1);
+    waiting.map(|entry| entry.id).find(|entry| order.row_of(*entry) == Some(row))
 }

@@ -1,16 +1,17 @@
 //! Returns to what a room played before its list: by *Previous*, or by undoing the list's start.
 
-use super::Act;
 use super::entries::Cause;
+use super::{Context, RoomOrders, songs};
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::event::{Entry, Event, EventKind};
 use crate::order::{Order, Row};
-use crate::shard::Shard;
+use crate::shard::features::{Act, View};
 
-impl Shard {
+impl RoomOrders {
     pub(super) fn go_back(
         &mut self,
+        cx: &mut dyn Context,
         mut order: Order,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
@@ -19,35 +20,25 @@ impl Shard {
         order.back()?;
         let is_earlier = order.earlier.len() < earlier;
         // After an undone list, the order's history does not end as the room's does, which the caller has checked.
-        let is_from_history = self.has_controls() && order.history.len() < history;
+        let is_from_history = cx.has_controls() && order.history.len() < history;
         let was_played = |row: &Row| {
-            self.rooms[act.code].history().any(|entry| Some(entry.track) == self.track_of(row))
+            cx.rooms[act.code].history().any(|entry| Some(entry.track) == songs::track_of(cx, row))
         };
         let is_hidden = |row: &Row| {
-            self.is_before_visit(row, act) && (is_earlier || is_from_history && was_played(row))
+            is_before_visit(cx.view(), row, act)
+                && (is_earlier || is_from_history && was_played(row))
         };
         if order.current.iter().any(is_hidden) {
             return Err(Rejection::NoHistory);
         }
-        let events = self.store_order(order, Cause::Back, act);
-        self.follow_picks(act);
+        let events = self.store_order(cx, order, Cause::Back, act);
+        self.follow_picks(cx, act);
         Ok(events)
-    }
-
-    /// Whether the sender is a guest whose part of the room's history lacks this song.
-    fn is_before_visit(&self, row: &Row, act: Act<'_>) -> bool {
-        let room = &self.rooms[act.code];
-        let was_heard = |entry: &Entry| {
-            Some(entry.track) == self.track_of(row)
-                && !self.is_before_arrival(act.by.id(), act.code, entry.id)
-        };
-        self.arrival_revision(act.by.id(), act.code).is_some()
-            && !room.history_at(act.times.effective_in(room)).iter().any(was_heard)
     }
 
     /// Keeps what a new list has replaced. It takes the place of the last clear, which that list has made final.
     pub(super) fn remember_replaced(&mut self, replaced: Order, act: Act<'_>) {
-        let cleared = &mut self.features.orders.cleared;
+        let cleared = &mut self.cleared;
         if cleared.expect_space(act.code, &replaced).is_ok() {
             cleared.insert(act.code, replaced);
         }
@@ -55,7 +46,7 @@ impl Shard {
 
     /// Refuses to undo the edit that led to a revision if a later clear or list has taken its place. 0 names no edit.
     pub(super) fn expect_no_later_edit(&self, undoes: u64, act: Act<'_>) -> Result<(), Rejection> {
-        let kept = self.features.orders.cleared.get(act.code);
+        let kept = self.cleared.get(act.code);
         if undoes != 0 && kept.is_some_and(|kept| kept.kept_at >= undoes) {
             let message =
                 "that edit is final, since a list was started or the queue was cleared after it";
@@ -65,29 +56,44 @@ impl Shard {
     }
 
     /// Undoes the start of the room's list, if the sender has started it. The caller has checked the rights.
-    pub(super) fn undo_list(&mut self, act: Act<'_>) -> Result<Vec<Event>, Rejection> {
-        let mut order = self.order_for(act)?;
+    pub(super) fn undo_list(
+        &mut self,
+        cx: &mut dyn Context,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection> {
+        let mut order = self.order_for(cx.view(), act)?;
         let is_own = order.list.iter().any(|list| list.by == *act.by);
-        let kept = self.features.orders.cleared.get(act.code);
+        let kept = self.cleared.get(act.code);
         let Some(replaced) = kept.filter(|it| it.is_replaced && is_own).cloned() else {
             let message = "there is no list of yours to take back; another list, a radio or a clear makes it final";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         };
         let ends_song = order.current.iter().any(|row| row.id.key().is_some());
         order.undo_start(&replaced);
-        self.features.orders.current.expect_space(act.code, &order)?;
-        let room = &self.rooms[act.code];
+        self.current.expect_space(act.code, &order)?;
+        let room = &cx.rooms[act.code];
         let cause = match room.at(act.times.effective_in(room)).entry {
             _ if ends_song && order.current.is_some() => Cause::Back,
             Some(heard) if ends_song => Cause::Skip(EventKind::Removed { entry: heard.id }),
             _ => Cause::Edit(None),
         };
-        let events = self.store_order(order, cause, act);
-        if replaced.station.is_some() {
-            self.library.radio.room_mut(act.code).station = replaced.station;
+        let events = self.store_order(cx, order, cause, act);
+        if let Some(station) = replaced.station {
+            cx.set_station(act.code, station);
         }
-        self.follow_picks(act);
-        self.features.orders.cleared.remove(act.code);
+        self.follow_picks(cx, act);
+        self.cleared.remove(act.code);
         Ok(events)
     }
+}
+
+/// Whether the sender is a guest whose part of the room's history lacks this song.
+fn is_before_visit(view: View<'_>, row: &Row, act: Act<'_>) -> bool {
+    let room = &view.rooms[act.code];
+    let was_heard = |entry: &Entry| {
+        Some(entry.track) == songs::track_of(view.core, row)
+            && !view.guest_access.is_before_arrival(view.core, act.by.id(), act.code, entry.id)
+    };
+    view.guest_access.arrival_revision(view.core, act.by.id(), act.code).is_some()
+        && !room.history_at(act.times.effective_in(room)).iter().any(was_heard)
 }

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use self::plan::{Plan, Planned, moves};
-use super::Act;
-use super::songs::Readiness;
+use super::songs::{self, Readiness};
+use super::{Context, RoomOrders, albums};
 use crate::author::Author;
 use crate::command::Command;
 use crate::event::{Entry, Event, EventKind, Song};
@@ -18,7 +18,8 @@ use crate::level::FeatureLevel;
 use crate::library::ItemId;
 use crate::order::{Order, Row, RowId, Switch};
 use crate::room::Room;
-use crate::shard::{Shard, Times};
+use crate::shard::Times;
+use crate::shard::features::Act;
 use crate::time::SharedTime;
 
 /// Why an order is stored. This decides how listeners are told.
@@ -34,10 +35,11 @@ pub(super) enum Cause {
     Jump,
 }
 
-/// One update of a room's queue from its order. The order is taken out of the shard meanwhile, so that it does not follow its
+/// One update of a room's queue from its order. The order is taken out of its table meanwhile, so that it does not follow its
 /// own events.
 struct Update<'a> {
-    shard: &'a mut Shard,
+    orders: &'a mut RoomOrders,
+    cx: &'a mut dyn Context,
     act: Act<'a>,
     order: Order,
     /// The rows that had an entry before.
@@ -46,23 +48,30 @@ struct Update<'a> {
     uncopied: Option<ItemId>,
 }
 
-impl Shard {
-    /// What the leader has to do for a room: whether a fill would change its queue, and which song to copy next.
-    pub fn order_needs(&self, code: &RoomCode, now: SharedTime) -> (bool, Option<ItemId>) {
-        let times = Times { stamp: now, audible: now, aged: self.aged(now), is_scheduled: false };
+impl RoomOrders {
+    /// Tries a fill, so the state must be a copy. Returns whether the fill would change the room's
+    /// queue, and which song to copy next.
+    pub(in crate::shard) fn try_fill(
+        &mut self,
+        cx: &mut dyn Context,
+        code: &RoomCode,
+        now: SharedTime,
+    ) -> (bool, Option<ItemId>) {
+        let times = Times { stamp: now, audible: now, aged: cx.aged(now), is_scheduled: false };
         let act = Act { code, by: &Author::default(), times };
-        let Ok(order) = self.order_for(act) else { return (false, None) };
-        let mut trial = self.clone();
+        let Ok(order) = self.order_for(cx.view(), act) else { return (false, None) };
+        let has_order = self.stored_order(code).is_some();
         let entries = order.entries.clone();
-        let update = Update::run(&mut trial, order, &Cause::Upkeep, act);
+        let update = Update::run(self, cx, order, &Cause::Upkeep, act);
         // An entry may pass to another row of the same song without an event.
         let is_due = !update.events.is_empty() || update.order.entries != entries;
-        (is_due || self.stored_order(code).is_none(), update.uncopied)
+        (is_due || !has_order, update.uncopied)
     }
 
     /// Drops all waiting picks but `kept`. A radio does not know those that came back from the history while they were deferred.
-    pub(in crate::shard::features) fn drop_picks(
+    pub(in crate::shard) fn drop_picks(
         &mut self,
+        cx: &mut dyn Context,
         code: &RoomCode,
         kept: Option<EntryId>,
         times: Times,
@@ -70,20 +79,28 @@ impl Shard {
         let act = Act { code, by: &Author::default(), times };
         let kept = kept.and_then(|entry| self.stored_order(code)?.row_of(entry));
         let has_picks = |order: &Order| order.picks.iter().any(|row| Some(row.id) != kept);
-        if !self.defers_copies() || !self.stored_order(code).is_some_and(has_picks) {
+        if !cx.defers_copies() || !self.stored_order(code).is_some_and(has_picks) {
             return Vec::new();
         }
-        let Some(mut order) = self.order_for(act).ok().filter(has_picks) else { return Vec::new() };
+        let Some(mut order) = self.order_for(cx.view(), act).ok().filter(has_picks) else {
+            return Vec::new();
+        };
         order.picks.retain(|row| Some(row.id) == kept);
-        self.store_order(order, Cause::Upkeep, act)
+        self.store_order(cx, order, Cause::Upkeep, act)
     }
 
     /// Stores a changed order, and makes the room's queue follow it.
-    pub(super) fn store_order(&mut self, order: Order, cause: Cause, act: Act<'_>) -> Vec<Event> {
+    pub(super) fn store_order(
+        &mut self,
+        cx: &mut dyn Context,
+        order: Order,
+        cause: Cause,
+        act: Act<'_>,
+    ) -> Vec<Event> {
         let has_requests = |it: &Order| it.current.iter().chain(&it.requests).any(Row::is_request);
-        let may_lose = self.owns_requests() && self.stored_order(act.code).is_none_or(has_requests);
-        let before = may_lose.then(|| self.order_with_notes(act)).flatten();
-        let mut update = Update::run(self, order, &cause, act);
+        let may_lose = cx.owns_requests() && self.stored_order(act.code).is_none_or(has_requests);
+        let before = may_lose.then(|| self.order_with_notes(cx.view(), act)).flatten();
+        let mut update = Update::run(self, cx, order, &cause, act);
         // Clients learn of a change by the revision, and a stored order has to be as of the last event.
         if update.events.is_empty()
             && (cause != Cause::Upkeep || update.room().ended_by(update.at()) > 0)
@@ -102,20 +119,28 @@ impl Shard {
                 before.current = None;
             }
             let by = if cause == Cause::Upkeep { &Author::default() } else { act.by };
-            self.note_removals(&before, &order, Act { by, ..act });
+            self.note_removals(cx, &before, &order, Act { by, ..act });
         }
-        self.features.orders.current.insert(act.code, order);
-        self.library.rooms.edit(act.code, |room| room.cursors.clear());
+        self.current.insert(act.code, order);
+        cx.clear_cursors(act.code);
         events
     }
 }
 
 impl<'a> Update<'a> {
-    fn run(shard: &'a mut Shard, order: Order, cause: &Cause, act: Act<'a>) -> Self {
-        shard.extend_set_list(act.code, act.times.audible);
-        shard.features.orders.current.remove(act.code);
+    fn run(
+        orders: &'a mut RoomOrders,
+        cx: &'a mut dyn Context,
+        order: Order,
+        cause: &Cause,
+        act: Act<'a>,
+    ) -> Self {
+        cx.extend_set_list(orders, act.code, act.times.audible);
+        orders.current.remove(act.code);
+
         let queued = order.entries.values().copied().collect();
-        let mut update = Self { shard, act, order, queued, events: Vec::new(), uncopied: None };
+        let mut update =
+            Self { orders, cx, act, order, queued, events: Vec::new(), uncopied: None };
         if let Cause::Edit(Some(kind)) = cause {
             update.append_command(kind.clone(), act.by);
         }
@@ -130,10 +155,10 @@ impl<'a> Update<'a> {
 
     fn choose_current(&mut self, cause: &Cause) {
         let order = &mut self.order;
-        let room = &self.shard.rooms[self.act.code];
+        let room = &self.cx.rooms[self.act.code];
         order.sort_requests();
         let waited = order.current.as_ref().filter(|_| order.is_switching());
-        if waited.is_some_and(|row| !self.shard.is_playable(order, row, room)) {
+        if waited.is_some_and(|row| !songs::is_playable(self.cx.view(), order, row, room)) {
             order.defer_current();
         }
         let switch = match cause {
@@ -141,7 +166,7 @@ impl<'a> Update<'a> {
             _ => Some(Switch { by: self.act.by.clone(), plays: *cause == Cause::Jump }),
         };
         if order.current.is_none()
-            && let Some(next) = self.shard.next_row(order, room)
+            && let Some(next) = songs::next_row(self.cx.view(), order, room)
         {
             order.begin(next);
         }
@@ -162,10 +187,10 @@ impl<'a> Update<'a> {
         };
         let by = if by == Author::default() { Author::upkeep() } else { by };
         let is_it =
-            |it: &Entry| Some(it.track) == self.shard.track_of(&row) && it.added_by == row.by;
+            |it: &Entry| Some(it.track) == songs::track_of(self.cx, &row) && it.added_by == row.by;
         if *cause == Cause::Back
             && let Some(last) = self.room().history_at(self.at()).pop().filter(is_it)
-            && !self.shard.is_deferred(&last.track)
+            && !self.cx.view().deferred.is_deferred(self.cx, &last.track)
         {
             self.order.switch = None;
             return self.append_command(EventKind::WentBack { entry: last.id }, &by);
@@ -173,10 +198,10 @@ impl<'a> Update<'a> {
         let queue = self.queue();
         let next = queue.get(1).map(|entry| entry.id);
         let queued = queue.iter().skip(1).find(|it| self.order.row_of(it.id) == Some(row.id));
-        let entry = match (queued, self.shard.readiness(&row, self.room())) {
+        let entry = match (queued, songs::readiness(self.cx.view(), &row, self.room())) {
             (Some(entry), _) => entry.id,
             (None, Readiness::Ready(song)) => {
-                let song = self.shard.levelled(song, &row, &self.order, self.room());
+                let song = albums::levelled(self.cx, song, &row, &self.order, self.room());
                 self.enqueue(&row, song, next)
             }
             (None, Readiness::Uncopied(item)) => return self.uncopied = Some(item),
@@ -206,7 +231,7 @@ impl<'a> Update<'a> {
         let queue = self.queue();
         // An empty room would play its first entry at once, ahead of the song that it waits for.
         let Some((heard, waiting)) = queue.split_first() else { return self.order.entries.clear() };
-        let plan = Plan::of(self.shard, &self.order, self.room(), waiting);
+        let plan = Plan::of(self.cx.view(), &self.order, self.room(), waiting);
         self.uncopied = self.uncopied.or(plan.uncopied);
         self.order.requests.retain(|row| !plan.gone.contains(&row.id));
         self.order.picks.retain(|row| !plan.gone.contains(&row.id));
@@ -246,7 +271,7 @@ impl<'a> Update<'a> {
     }
 
     fn fits(&self, row: &Row, song: &Arc<Song>) -> bool {
-        self.shard.expect_entry_fits(song, Act { by: &row.by, ..self.act }).is_ok()
+        songs::expect_entry_fits(self.cx, song, Act { by: &row.by, ..self.act }).is_ok()
     }
 
     fn enqueue(&mut self, row: &Row, song: Arc<Song>, before: Option<EntryId>) -> EntryId {
@@ -254,20 +279,21 @@ impl<'a> Update<'a> {
         let gain = song.own_gain.unwrap_or_default();
         let entry = Entry { id, song, added_by: row.by.clone(), gain };
         // Nobody has added a song that only returns to the queue.
-        let returns = self.shard.level >= FeatureLevel::SCHEDULED
+        let returns = self.cx.level >= FeatureLevel::SCHEDULED
             && (row.is_from_list || self.queued.contains(&row.id));
         let by = if returns { Author::upkeep() } else { row.by.clone() };
         self.append(EventKind::Enqueued { entry, before }, &by);
         if let Some(item) = row.item {
-            self.shard.edit_item(item, |item| item.used = self.act.times.aged);
+            self.cx.mark_item_used(item, self.act.times.aged);
         }
         if !row.note.is_empty() {
             // A room at its limit of notes still gets the song.
             let note = Command::Note { entry: id, text: row.note.clone() };
-            let noted = self.shard.edit(self.act.code, &note, &row.by, self.act.times);
+            let noted = self.cx.edit(self.orders, self.act.code, &note, &row.by, self.act.times);
             self.events.extend(noted.unwrap_or_default());
         }
-        self.events.extend(self.shard.return_to_position(
+        self.events.extend(self.cx.return_to_position(
+            self.orders,
             self.act.code,
             id,
             &row.by,
@@ -277,11 +303,17 @@ impl<'a> Update<'a> {
     }
 
     fn append(&mut self, kind: EventKind, by: &Author) {
-        self.events.push(self.shard.append(self.act.code, kind, by, self.act.times));
+        self.events.push(self.cx.append(self.orders, self.act.code, kind, by, self.act.times));
     }
 
     fn append_command(&mut self, kind: EventKind, by: &Author) {
-        self.events.extend(self.shard.append_command(self.act.code, kind, by, self.act.times));
+        self.events.extend(self.cx.append_command(
+            self.orders,
+            self.act.code,
+            kind,
+            by,
+            self.act.times,
+        ));
     }
 
     fn queue(&self) -> Vec<Entry> {
@@ -289,7 +321,7 @@ impl<'a> Update<'a> {
     }
 
     fn room(&self) -> &Room {
-        &self.shard.rooms[self.act.code]
+        &self.cx.rooms[self.act.code]
     }
 
     fn at(&self) -> SharedTime {

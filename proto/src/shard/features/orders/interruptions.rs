@@ -1,13 +1,13 @@
 //! What the requests that interrupt a station do to its room's order. They play ahead of all that was waiting, and the song that
 //! was current then returns at its position.
 
-use super::Act;
 use super::entries::Cause;
+use super::{Context, RoomOrders};
 use crate::author::Author;
 use crate::event::{Event, EventKind};
 use crate::level::FeatureLevel;
 use crate::order::{Order, Row, RowId};
-use crate::shard::Shard;
+use crate::shard::features::Act;
 use crate::time::Flicks;
 use crate::wire::log::v1::{DeferredSong, Placement};
 
@@ -34,23 +34,28 @@ fn is_new(row: &Row, first: u64) -> bool {
         && !row.is_from_list
 }
 
-impl Shard {
+impl RoomOrders {
     /// Gives a room an order, whose numbers tell later requests from earlier ones.
-    pub(in crate::shard::features) fn ensure_order(&mut self, act: Act<'_>) -> Vec<Event> {
-        let Ok(order) = self.order_for(act) else { return Vec::new() };
-        self.store_order(order, Cause::Upkeep, act)
+    pub(in crate::shard) fn ensure_order(
+        &mut self,
+        cx: &mut dyn Context,
+        act: Act<'_>,
+    ) -> Vec<Event> {
+        let Ok(order) = self.order_for(cx.view(), act) else { return Vec::new() };
+        self.store_order(cx, order, Cause::Upkeep, act)
     }
 
     /// Makes the first new request current, if one is ready. The current song goes back to wait, and *Previous* does not lead to it.
-    pub(in crate::shard::features) fn defer_for_request(
+    pub(in crate::shard) fn defer_for_request(
         &mut self,
+        cx: &mut dyn Context,
         first: u64,
         act: Act<'_>,
     ) -> Option<(Vec<Event>, Option<DeferredSong>)> {
-        let mut order = self.order_for(act).ok()?;
+        let mut order = self.order_for(cx.view(), act).ok()?;
         let mut new = order.requests.iter().filter(|row| is_new(row, first)).map(|row| row.id);
         let request = new.find(|id| order.entries.values().any(|queued| queued == id))?;
-        let room = &self.rooms[act.code];
+        let room = &cx.rooms[act.code];
         let waiting = room.at(act.times.effective_in(room));
         let entry = waiting.entry?;
         // A song of the list would return behind the older requests, so it joins them.
@@ -67,24 +72,25 @@ impl Shard {
         order.defer_current();
         order.begin(request);
         // A removed entry leaves the room's history and its set list, and the song may never return.
-        let is_played = self.level >= FeatureLevel::SCHEDULED
-            && self.has_sounded(act.code, entry.id, act.times);
+        let is_played = cx.level >= FeatureLevel::SCHEDULED
+            && cx.has_sounded(self, act.code, entry.id, act.times);
         let left = match is_played {
             true => EventKind::Skipped { entry: entry.id },
             false => EventKind::Removed { entry: entry.id },
         };
-        let events = self.store_order(order, Cause::Skip(left), act);
-        self.follow_picks(act);
+        let events = self.store_order(cx, order, Cause::Skip(left), act);
+        self.follow_picks(cx, act);
         Some((events, deferred))
     }
 
     /// Moves the new requests ahead of any older ones. Only then do they lose their turns, because they have to be pinned.
-    pub(in crate::shard::features) fn bring_requests_forward(
+    pub(in crate::shard) fn bring_requests_forward(
         &mut self,
+        cx: &mut dyn Context,
         first: u64,
         act: Act<'_>,
     ) -> Vec<Event> {
-        let Ok(mut order) = self.order_for(act) else { return Vec::new() };
+        let Ok(mut order) = self.order_for(cx.view(), act) else { return Vec::new() };
         if order.requests.is_sorted_by_key(|row| !is_new(row, first)) {
             return Vec::new();
         }
@@ -92,29 +98,30 @@ impl Shard {
         for row in order.requests.iter_mut().filter(|row| is_new(row, first)) {
             row.placement = Placement::Pinned;
         }
-        self.store_order(order, Cause::Edit(None), act)
+        self.store_order(cx, order, Cause::Edit(None), act)
     }
 
     /// Seeks to the position of a deferred song once it is current again. Clears `deferred` then, or if the song has left the order.
-    pub(in crate::shard::features) fn return_to_deferred(
+    pub(in crate::shard) fn return_to_deferred(
         &mut self,
+        cx: &mut dyn Context,
         deferred: &mut Option<DeferredSong>,
         act: Act<'_>,
     ) -> Option<Event> {
         let song = deferred.take()?;
-        let order = self.order_for(act).ok()?;
+        let order = self.order_for(cx.view(), act).ok()?;
         if !order.is_back_at(&song) {
             let id = RowId::parse(&song.row)?;
             *deferred = (order.is_current(id) || order.row(id).is_some()).then_some(song);
             return None;
         }
-        let room = &self.rooms[act.code];
+        let room = &cx.rooms[act.code];
         let current = room.at(act.times.effective_in(room));
         // Another list may have a row with the same key.
         let entry = current.entry.filter(|entry| entry.track.to_wire() == song.track)?;
         let position = Flicks(song.position);
         let sought = EventKind::Sought { entry: entry.id, position };
         (current.position != position)
-            .then(|| self.append(act.code, sought, &Author::upkeep(), act.times))
+            .then(|| cx.append(self, act.code, sought, &Author::upkeep(), act.times))
     }
 }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::Act;
 use super::changes::ANY;
-use super::songs::Readiness;
+use super::songs::{self, Readiness};
+use super::{Context, RoomOrders, requests};
 use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::error_code::ErrorCode;
@@ -13,20 +13,27 @@ use crate::ids::{EntryId, RoomCode};
 use crate::limits::QUEUE_ENTRIES_MAX;
 use crate::order::{Order, Removal, Row, RowId};
 use crate::rules::Role;
-use crate::shard::Shard;
+use crate::shard::Core;
+use crate::shard::features::{Act, View};
 use crate::wire::log::v1::{Placement, RequestGroup};
 
 /// The most removed requests that are kept for each room. The terminal removes at most this many with one key.
 const KEPT_MAX: usize = 200;
 
-impl Shard {
+impl RoomOrders {
     /// A room's removed requests, oldest first.
     pub fn removed_requests(&self, code: &RoomCode) -> &[Row] {
-        self.features.orders.removed.get(code).map_or(&[], |removed| &removed.requests)
+        self.removed.get(code).map_or(&[], |removed| &removed.requests)
     }
 
     /// Keeps the requests of `before` that have neither stayed nor been played in `after`.
-    pub(super) fn note_removals(&mut self, before: &Order, after: &Order, act: Act<'_>) {
+    pub(super) fn note_removals(
+        &mut self,
+        core: &Core,
+        before: &Order,
+        after: &Order,
+        act: Act<'_>,
+    ) {
         let stayed = after.current.iter().chain(&after.requests).chain(&after.history);
         let stayed: BTreeSet<RowId> = stayed.map(|row| row.id).collect();
         let rows: Vec<&Row> = before.current.iter().chain(&before.requests).collect();
@@ -41,50 +48,44 @@ impl Shard {
                 removed.push(removed_row(Row { placement, ..Row::clone(row) }, follower, act.by));
             }
         }
-        self.keep_removed(removed, &before.groups, act.code);
+        self.keep_removed(core, removed, &before.groups, act.code);
     }
 
     /// Keeps the requests that an event is about to remove from a room without an order.
-    pub(in crate::shard) fn note_removed_entries(&mut self, kind: &EventKind, act: Act<'_>) {
-        if !self.owns_requests() || self.stored_order(act.code).is_some() {
+    pub(in crate::shard) fn note_removed_entries(
+        &mut self,
+        view: View<'_>,
+        kind: &EventKind,
+        act: Act<'_>,
+    ) {
+        if !view.owns_requests() || self.stored_order(act.code).is_some() {
             return;
         }
         match *kind {
             EventKind::Removed { entry } => {
-                let removed = Vec::from_iter(self.removed_entry(entry, act));
-                self.keep_removed(removed, &[], act.code);
+                let removed = Vec::from_iter(removed_entry(view.core, entry, act));
+                self.keep_removed(view.core, removed, &[], act.code);
             }
             EventKind::Cleared => {
-                let Some(before) = self.order_with_notes(act) else { return };
+                let Some(before) = self.order_with_notes(view, act) else { return };
                 let after = Order { current: before.current.clone(), ..Order::default() };
-                self.note_removals(&before, &after, act);
+                self.note_removals(view.core, &before, &after, act);
             }
             _ => {}
         }
     }
 
-    /// This builds no order, so that removing a song from a long queue stays cheap.
-    fn removed_entry(&self, id: EntryId, act: Act<'_>) -> Option<Row> {
-        let room = self.room(act.code)?;
-        let at = act.times.effective_in(room);
-        let position = room.position_at(id, at)?;
-        let entry = room.entry(id).filter(|entry| !entry.added_by.is_automatic())?;
-        let is_pinned = position == 0 || room.is_pinned(id);
-        let row = Row {
-            placement: if is_pinned { Placement::Pinned } else { Placement::InTurn },
-            note: room.note(id).unwrap_or_default().to_owned(),
-            rank: position as u64,
-            ..Row::of_entry(&entry)
-        };
-        let follower = room.entry_after(position, at).map(|next| RowId::Request(next.0));
-        Some(removed_row(row, follower, act.by))
-    }
-
-    fn keep_removed(&mut self, rows: Vec<Row>, groups: &[RequestGroup], code: &RoomCode) {
-        if rows.is_empty() || !self.owns_requests() {
+    fn keep_removed(
+        &mut self,
+        core: &Core,
+        rows: Vec<Row>,
+        groups: &[RequestGroup],
+        code: &RoomCode,
+    ) {
+        if rows.is_empty() || !core.owns_requests() {
             return;
         }
-        let mut kept = self.features.orders.removed.get(code).cloned().unwrap_or_default();
+        let mut kept = self.removed.get(code).cloned().unwrap_or_default();
         let ids: BTreeSet<RowId> = rows.iter().map(|row| row.id).collect();
         kept.requests.retain(|row| !ids.contains(&row.id));
         kept.requests.extend(rows);
@@ -93,53 +94,54 @@ impl Shard {
         kept.groups.extend_from_slice(groups);
         kept.groups.retain(|group| used.remove(&group.id));
         // A cluster that is full of them still removes songs.
-        if self.features.orders.removed.expect_space(code, &kept).is_ok() {
-            self.features.orders.removed.insert(code, kept);
+        if self.removed.expect_space(code, &kept).is_ok() {
+            self.removed.insert(code, kept);
         }
     }
 
     /// Drops the removed requests that are back in `order`.
     pub(super) fn forget_removals(&mut self, order: &Order, code: &RoomCode) {
-        let Some(mut kept) = self.features.orders.removed.get(code).cloned() else { return };
+        let Some(mut kept) = self.removed.get(code).cloned() else { return };
         let present: BTreeSet<RowId> = order.requests.iter().map(|row| row.id).collect();
         kept.requests.retain(|row| !present.contains(&row.id));
         match kept.requests.is_empty() {
-            true => self.features.orders.removed.remove(code),
-            false => self.features.orders.removed.insert(code, kept),
+            true => self.removed.remove(code),
+            false => self.removed.insert(code, kept),
         }
     }
 
     /// Makes a room's queue a plain one again. There, rows are named after their entries.
     pub(super) fn drop_order(&mut self, code: &RoomCode) {
         if let Some((order, mut kept)) =
-            self.stored_order(code).zip(self.features.orders.removed.get(code).cloned())
+            self.stored_order(code).zip(self.removed.get(code).cloned())
         {
             for removal in kept.requests.iter_mut().filter_map(|row| row.removal.as_mut()) {
                 let entry = order.entries.iter().find(|(_, row)| Some(**row) == removal.before);
                 removal.before = entry.map(|(id, _)| RowId::Request(id.0)).or(removal.before);
             }
-            self.features.orders.removed.insert(code, kept);
+            self.removed.insert(code, kept);
         }
-        self.features.orders.current.remove(code);
+        self.current.remove(code);
     }
 
     /// A DJ may undo any removal, and anybody else that of their own request by themselves.
     pub(super) fn restore_request(
         &mut self,
+        cx: &mut dyn Context,
         id: RowId,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
         let unknown =
             || Rejection::other(ErrorCode::Invalid, "that request was not removed lately");
-        let kept = self.features.orders.removed.get(act.code).ok_or_else(unknown)?;
+        let kept = self.removed.get(act.code).ok_or_else(unknown)?;
         let mut row = kept.row(id).ok_or_else(unknown)?;
-        let mut order = self.order_for(act)?;
-        self.expect_requests_open(act.code)?;
+        let mut order = self.order_for(cx.view(), act)?;
+        cx.expect_requests_open(act.code)?;
         if row.by == *act.by && row.removed_by() == Some(act.by) {
-            self.expect_role(act.code, act.by, Role::FOR_OWN_SONGS)?;
-            self.space_for_requests(&order, act)?;
+            cx.expect_role(act.code, act.by, Role::FOR_OWN_SONGS)?;
+            requests::space_for_requests(cx, &order, act)?;
         } else {
-            self.expect_right(&Command::Remove { entry: ANY }, act)?;
+            self.expect_right(cx.view(), &Command::Remove { entry: ANY }, act)?;
         }
         if order.requests.len() >= QUEUE_ENTRIES_MAX {
             return Err(Rejection::QueueFull { limit: QUEUE_ENTRIES_MAX });
@@ -147,7 +149,7 @@ impl Shard {
         if order.is_current(id) || order.row(id).is_some() {
             return Err(unknown());
         }
-        if matches!(self.readiness(&row, &self.rooms[act.code]), Readiness::Gone) {
+        if matches!(songs::readiness(cx.view(), &row, &cx.rooms[act.code]), Readiness::Gone) {
             let message = "that song can no longer be played in this room";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
@@ -160,8 +162,25 @@ impl Shard {
             order.groups.extend(kept.groups.iter().find(|group| group.id == row.group).cloned());
         }
         order.requests.insert(at, Row { removal: None, ..row });
-        self.store_restored(order, act)
+        self.store_restored(cx, order, act)
     }
+}
+
+/// This builds no order, so that removing a song from a long queue stays cheap.
+fn removed_entry(core: &Core, id: EntryId, act: Act<'_>) -> Option<Row> {
+    let room = core.room(act.code)?;
+    let at = act.times.effective_in(room);
+    let position = room.position_at(id, at)?;
+    let entry = room.entry(id).filter(|entry| !entry.added_by.is_automatic())?;
+    let is_pinned = position == 0 || room.is_pinned(id);
+    let row = Row {
+        placement: if is_pinned { Placement::Pinned } else { Placement::InTurn },
+        note: room.note(id).unwrap_or_default().to_owned(),
+        rank: position as u64,
+        ..Row::of_entry(&entry)
+    };
+    let follower = room.entry_after(position, at).map(|next| RowId::Request(next.0));
+    Some(removed_row(row, follower, act.by))
 }
 
 fn removed_row(row: Row, before: Option<RowId>, by: &Author) -> Row {

@@ -3,14 +3,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::RoomOrders;
 use crate::author::Author;
+use crate::command::{Command, Rejection};
 use crate::event::{Repeat, Song};
 use crate::ids::{RoomCode, TrackId};
 use crate::library::{Item, ItemId, ItemState, Selection, Viewer};
 use crate::limits::REPEATED_SECS_MIN;
 use crate::order::{List, Order, Row, RowId, Slot};
 use crate::room::Room;
-use crate::shard::Shard;
+use crate::shard::Core;
+use crate::shard::features::{Act, View};
 use crate::time::{Flicks, SharedTime};
 
 /// Whether a row can get a queue entry.
@@ -24,161 +27,189 @@ pub(super) enum Readiness {
     Gone,
 }
 
-impl Shard {
+impl RoomOrders {
     /// What a list's songs are chosen from.
-    pub fn list_viewer(&self, code: &RoomCode, list: &List) -> Viewer {
-        if let Some(viewer) = self.stand_in_for(&list.by, code) {
+    pub fn list_viewer(&self, view: View<'_>, code: &RoomCode, list: &List) -> Viewer {
+        if let Some(viewer) = stand_in_for(view, &list.by, code) {
             return viewer;
         }
-        match self.may_enter(list.by.id(), code) {
-            Ok(()) if list.is_automatic() => self.automatic_viewer(list.by.id(), code),
-            Ok(()) => self.viewer(list.by.id(), false, Some(code)),
+        match view.may_enter(list.by.id(), code) {
+            Ok(()) if list.is_automatic() => {
+                view.guest_access.automatic_viewer(view, list.by.id(), code)
+            }
+            Ok(()) => view.viewer(list.by.id(), false, Some(code)),
             Err(_) => Viewer::default(),
         }
     }
 
-    /// The list of somebody who has left goes on with what the room's owner would offer to guests.
-    fn stand_in_for(&self, author: &Author, code: &RoomCode) -> Option<Viewer> {
-        let room = self.room(code).filter(|_| self.owns_requests())?;
-        let has_left = author.is_forgotten() || self.role(author, room).is_err();
-        has_left.then(|| {
-            let mut viewer = self.viewer(room.owner().and_then(Author::id), false, Some(code));
-            viewer.scope = self.for_guests(viewer.scope, code);
-            viewer
-        })
-    }
-
     /// All songs of a list. With `is_ordered` they are in the order of their selection, which takes longer. A plan's `sort` needs
     /// Unicode tables, so it is left to the node. So is an `arrangement`, of which this knows only the excerpt.
-    pub fn list_members(&self, viewer: &Viewer, list: &List, is_ordered: bool) -> Vec<Slot> {
+    pub fn list_members(
+        &self,
+        view: View<'_>,
+        viewer: &Viewer,
+        list: &List,
+        is_ordered: bool,
+    ) -> Vec<Slot> {
         if list.is_stopped {
             return list.playable().collect();
         }
         if list.plan.arrangement.is_some() {
-            return list.playable().filter(|it| self.item_for(viewer, it.item).is_ok()).collect();
+            return list.playable().filter(|it| view.item_for(viewer, it.item).is_ok()).collect();
         }
         // A list that has begun must not end while its disk is away. The whole library never ends.
         let waits = list.id != 0 && !list.is_automatic();
         let Some(selection) = Selection::parse(&list.plan.selection) else {
             let chosen = (1..).zip(&list.plan.items).filter_map(|(key, id)| {
-                let item = self.item_for(viewer, ItemId(*id)).ok()?;
-                self.is_member(item, waits).then(|| Slot::new(key, item.id))
+                let item = view.item_for(viewer, ItemId(*id)).ok()?;
+                view.is_member(item, waits).then(|| Slot::new(key, item.id))
             });
             return chosen.collect();
         };
-        let members = self.members_to_play_with(viewer, selection, !is_ordered, waits).into_iter();
+        let members = view.members_to_play_with(viewer, selection, !is_ordered, waits).into_iter();
         members.map(|member| Slot::new(member.key as u32, member.item.id)).collect()
     }
 
     /// A list with all of its `members` that can be played now. `only_copied` is for a source that does not answer.
-    pub fn whole_list(&self, list: &List, members: &[Slot], only_copied: bool) -> List {
+    pub fn whole_list(
+        &self,
+        view: View<'_>,
+        list: &List,
+        members: &[Slot],
+        only_copied: bool,
+    ) -> List {
         let mut members = members.to_vec();
-        if list.seed != 0 && self.library.spoken().next().is_some() {
-            members.retain(|slot| !self.library.is_spoken(slot.item));
+        if list.seed != 0 && view.library.spoken().next().is_some() {
+            members.retain(|slot| !view.library.is_spoken(slot.item));
         }
         let has_all = !only_copied
-            && self.library.unreachable_items().next().is_none()
-            && self.library.sources().all(|(_, source)| source.is_online);
+            && view.library.unreachable_items().next().is_none()
+            && view.library.sources().all(|(_, source)| source.is_online);
         let is_available =
             |state| state == ItemState::Copied || !only_copied && state == ItemState::Indexed;
         list.with_songs(members, |id| {
-            has_all || self.library.item(id).is_some_and(|item| is_available(self.state_of(item)))
+            has_all || view.library.item(id).is_some_and(|item| is_available(view.state_of(item)))
         })
     }
 
     /// Gives an order's list a new excerpt without a node's help. This looks at all songs of the list.
-    pub(super) fn renew_excerpt(&self, code: &RoomCode, order: &mut Order) {
+    pub(super) fn renew_excerpt(&self, view: View<'_>, code: &RoomCode, order: &mut Order) {
         let Some(list) = order.list() else { return };
-        let members = self.list_members(&self.list_viewer(code, list), list, list.seed == 0);
-        let excerpt = order.excerpt(&self.whole_list(list, &members, false), &[]);
+        let members =
+            self.list_members(view, &self.list_viewer(view, code, list), list, list.seed == 0);
+        let excerpt = order.excerpt(&self.whole_list(view, list, &members, false), &[]);
         order.list_mut().into_iter().for_each(|list| list.set_excerpt(&excerpt));
     }
 
     /// Whether a room's order has a song that can be played and has no queue entry yet. Autoplay waits for those.
-    pub fn has_unqueued_songs(&self, code: &RoomCode, time: SharedTime) -> bool {
-        let Some((order, room)) = self.order_at(code, time).zip(self.room(code)) else {
+    pub fn has_unqueued_songs(&self, view: View<'_>, code: &RoomCode, time: SharedTime) -> bool {
+        let Some((order, room)) = self.order_at(view, code, time).zip(view.room(code)) else {
             return false;
         };
         let queued: BTreeSet<&RowId> = order.entries.values().collect();
         let mut unqueued = order.upcoming().filter(|row| !queued.contains(&row.id));
-        order.is_switching() || unqueued.any(|row| self.is_playable(&order, &row, room))
+        order.is_switching() || unqueued.any(|row| is_playable(view, &order, &row, room))
     }
+}
 
-    /// The first row that can be played, now or once it is copied.
-    pub(super) fn next_row(&self, order: &Order, room: &Room) -> Option<RowId> {
-        order.upcoming().find(|row| self.is_playable(order, row, room)).map(|row| row.id)
+/// The list of somebody who has left goes on with what the room's owner would offer to guests.
+fn stand_in_for(view: View<'_>, author: &Author, code: &RoomCode) -> Option<Viewer> {
+    let room = view.room(code).filter(|_| view.owns_requests())?;
+    let has_left = author.is_forgotten() || view.role(author, room).is_err();
+    has_left.then(|| {
+        let mut viewer = view.viewer(room.owner().and_then(Author::id), false, Some(code));
+        viewer.scope = view.guest_access.for_guests(view.core, viewer.scope, code);
+        viewer
+    })
+}
+
+/// The first row that can be played, now or once it is copied.
+pub(super) fn next_row(view: View<'_>, order: &Order, room: &Room) -> Option<RowId> {
+    order.upcoming().find(|row| is_playable(view, order, row, room)).map(|row| row.id)
+}
+
+pub(super) fn is_playable(view: View<'_>, order: &Order, row: &Row, room: &Room) -> bool {
+    matches!(readiness(view, row, room), Readiness::Ready(_) | Readiness::Uncopied(_))
+        || order.entries.values().any(|queued| *queued == row.id)
+}
+
+pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
+    if let Some(track) = row.track.filter(|track| view.deferred.is_deferred(view.core, track)) {
+        let item = view.library.items_of(track).next().filter(|_| view.is_replaceable(track));
+        return item.map_or(Readiness::Offline, |item| Readiness::Uncopied(item.id));
     }
-
-    pub(super) fn is_playable(&self, order: &Order, row: &Row, room: &Room) -> bool {
-        matches!(self.readiness(row, room), Readiness::Ready(_) | Readiness::Uncopied(_))
-            || order.entries.values().any(|queued| *queued == row.id)
-    }
-
-    pub(super) fn readiness(&self, row: &Row, room: &Room) -> Readiness {
-        if let Some(track) = row.track.filter(|track| self.is_deferred(track)) {
-            let item = self.library.items_of(track).next().filter(|_| self.is_replaceable(track));
-            return item.map_or(Readiness::Offline, |item| Readiness::Uncopied(item.id));
-        }
-        let item = row.item.and_then(|id| self.library.item(id));
-        let song = match row.track.and_then(|track| self.song(&track, &row.title)) {
-            // Access to it was checked when it was requested.
-            Some(song) if self.allows_track(row, song.track, room) => song,
-            _ => {
-                let Some(item) = item.filter(|item| self.allows_item(row, item, room)) else {
-                    return Readiness::Gone;
-                };
-                let copy = item.current_track().and_then(|track| self.song(&track, ""));
-                match (copy, self.state_of(item)) {
-                    (Some(song), _) => song,
-                    (None, ItemState::Indexed) => return Readiness::Uncopied(item.id),
-                    (None, ItemState::Offline) => return Readiness::Offline,
-                    (None, _) if self.library.is_unreachable(item.id) => return Readiness::Offline,
-                    (None, _) => return Readiness::Gone,
-                }
+    let item = row.item.and_then(|id| view.library.item(id));
+    let song = match row.track.and_then(|track| view.song(&track, &row.title)) {
+        // Access to it was checked when it was requested.
+        Some(song) if allows_track(view.core, row, song.track, room) => song,
+        _ => {
+            let Some(item) = item.filter(|item| allows_item(view, row, item, room)) else {
+                return Readiness::Gone;
+            };
+            let copy = item.current_track().and_then(|track| view.song(&track, ""));
+            match (copy, view.state_of(item)) {
+                (Some(song), _) => song,
+                (None, ItemState::Indexed) => return Readiness::Uncopied(item.id),
+                (None, ItemState::Offline) => return Readiness::Offline,
+                (None, _) if view.library.is_unreachable(item.id) => return Readiness::Offline,
+                (None, _) => return Readiness::Gone,
             }
-        };
-        if room.repeat() != Repeat::Off && song.length() < Flicks::from_secs(REPEATED_SECS_MIN) {
-            return Readiness::Gone;
         }
-        Readiness::Ready(match item {
-            Some(item) => item.retagged(song),
-            None => song,
-        })
+    };
+    if room.repeat() != Repeat::Off && song.length() < Flicks::from_secs(REPEATED_SECS_MIN) {
+        return Readiness::Gone;
     }
+    Readiness::Ready(match item {
+        Some(item) => item.retagged(song),
+        None => song,
+    })
+}
 
-    fn allows_track(&self, row: &Row, track: TrackId, room: &Room) -> bool {
-        if row.by.is_announcement() {
-            return true;
-        }
-        if self.owns_requests() && row.is_request() {
-            let limits = self.request_viewer(room.code()).scope.limits;
-            return self.restriction_on(track, &limits).is_none();
-        }
-        self.expect_available(track, &row.by, room.code()).is_ok()
+fn allows_track(core: &Core, row: &Row, track: TrackId, room: &Room) -> bool {
+    if row.by.is_announcement() {
+        return true;
     }
+    if core.owns_requests() && row.is_request() {
+        let limits = core.request_viewer(room.code()).scope.limits;
+        return core.restriction_on(track, &limits).is_none();
+    }
+    core.expect_available(track, &row.by, room.code()).is_ok()
+}
 
-    fn allows_item(&self, row: &Row, item: &Item, room: &Room) -> bool {
-        let code = room.code();
-        if self.owns_requests() && row.is_request() {
-            let viewer = self.request_viewer(code);
-            // An upload that is not shared counts as hidden.
-            let is_allowed_upload =
-                item.source.is_none() && viewer.scope.limits.on_item(item).is_none();
-            return is_allowed_upload || viewer.sees(item);
-        }
-        if let Some(viewer) = self.stand_in_for(&row.by, code) {
-            return self.may_use(&viewer, item);
-        }
-        let viewer = self.viewer(row.by.id(), false, Some(code));
-        self.may_use(&viewer, item) && self.role(&row.by, room).is_ok()
+fn allows_item(view: View<'_>, row: &Row, item: &Item, room: &Room) -> bool {
+    let code = room.code();
+    if view.owns_requests() && row.is_request() {
+        let viewer = view.request_viewer(code);
+        // An upload that is not shared counts as hidden.
+        let is_allowed_upload =
+            item.source.is_none() && viewer.scope.limits.on_item(item).is_none();
+        return is_allowed_upload || viewer.sees(item);
     }
+    if let Some(viewer) = stand_in_for(view, &row.by, code) {
+        return view.may_use(&viewer, item);
+    }
+    let viewer = view.viewer(row.by.id(), false, Some(code));
+    view.may_use(&viewer, item) && view.role(&row.by, room).is_ok()
+}
 
-    pub(super) fn track_of(&self, row: &Row) -> Option<TrackId> {
-        row.track.or_else(|| self.library.item(row.item?)?.track)
-    }
+pub(super) fn track_of(core: &Core, row: &Row) -> Option<TrackId> {
+    row.track.or_else(|| core.library.item(row.item?)?.track)
+}
 
-    pub(super) fn is_spoken(&self, row: &Row) -> bool {
-        let of_track = row.track.into_iter().flat_map(|track| self.library.items_of(track));
-        of_track.map(|item| item.id).chain(row.item).any(|id| self.library.is_spoken(id))
-    }
+pub(super) fn is_spoken(core: &Core, row: &Row) -> bool {
+    let of_track = row.track.into_iter().flat_map(|track| core.library.items_of(track));
+    of_track.map(|item| item.id).chain(row.item).any(|id| core.library.is_spoken(id))
+}
+
+/// Whether the limits of the room, the person and the cluster allow one more entry.
+pub(super) fn expect_entry_fits(
+    core: &Core,
+    song: &Arc<Song>,
+    act: Act<'_>,
+) -> Result<(), Rejection> {
+    let command = Command::Enqueue { track: song.track, next: false, title: String::new() };
+    let room = &core.rooms[act.code];
+    let song = Some(song.clone());
+    let kind = room.judge(core.level, &command, act.by, song, act.times.effective_in(room))?;
+    kind.map_or(Ok(()), |kind| core.expect_within_limits(act.code, &kind, act.by))
 }

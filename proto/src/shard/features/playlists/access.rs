@@ -2,20 +2,27 @@
 
 use std::sync::Arc;
 
-use super::{Edit, invalid};
-use crate::author::FORGOTTEN_NAME;
+use super::{Edit, invalid, mirrors};
+use crate::author::User;
 use crate::command::Rejection;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::library::{ItemId, Member, PlaylistId, Viewer};
 use crate::people::Kind;
-use crate::playlists::{Entry, Mark, Playlist, User, Visibility};
-use crate::shard::Shard;
+use crate::playlists::{Entry, Mark, Playlist, Playlists, Visibility};
+use crate::shard::Core;
+use crate::shard::features::View;
 
-impl Shard {
+impl Playlists {
     /// A playlist that a person may read. The refusal does not tell whether it exists.
-    pub fn playlist_for(&self, user: &User, id: PlaylistId) -> Result<&Arc<Playlist>, Rejection> {
-        let list = self.playlists.lists.get(&id).filter(|list| self.sees_origin(user, list));
+    #[doc(hidden)]
+    pub fn playlist_for(
+        &self,
+        view: View<'_>,
+        user: &User,
+        id: PlaylistId,
+    ) -> Result<&Arc<Playlist>, Rejection> {
+        let list = self.lists.get(&id).filter(|list| mirrors::sees_origin(view, user, list));
         list.filter(|list| list.visibility != Visibility::Private || list.has_member(user))
             .ok_or_else(|| {
                 let message =
@@ -25,49 +32,52 @@ impl Shard {
     }
 
     /// A playlist that a viewer of the library may read.
-    pub fn playlist_seen_by(&self, viewer: &Viewer, id: PlaylistId) -> Option<&Arc<Playlist>> {
-        self.playlist_for(&self.acting_as(viewer, self.playlists.lists.get(&id)?), id).ok()
+    #[doc(hidden)]
+    pub fn playlist_seen_by(
+        &self,
+        view: View<'_>,
+        viewer: &Viewer,
+        id: PlaylistId,
+    ) -> Option<&Arc<Playlist>> {
+        self.playlist_for(view, &self.acting_as(viewer, self.lists.get(&id)?), id).ok()
     }
 
     /// The playlists that a person finds without having their ids: those that they own, edit or follow, and the public ones.
-    pub fn playlists_listed_for(&self, user: &User) -> Vec<&Arc<Playlist>> {
-        self.playlists
-            .iter()
-            .filter(|list| !list.is_likes && self.is_listed_for(user, list))
-            .filter(|list| self.sees_origin(user, list))
+    #[doc(hidden)]
+    pub fn playlists_listed_for(&self, view: View<'_>, user: &User) -> Vec<&Arc<Playlist>> {
+        self.iter()
+            .filter(|list| !list.is_likes && self.is_listed_for(view.core, user, list))
+            .filter(|list| mirrors::sees_origin(view, user, list))
             .collect()
     }
 
     /// The playlists that a person owns, edits or follows, and the mirrors of the sources that they see.
-    pub fn playlists_shown_to(&self, user: &User) -> Vec<&Arc<Playlist>> {
-        let own = self.playlists.of(user).into_iter().filter(|list| list.source.is_none());
-        let mirrors = self.playlists.iter().filter(|list| {
-            list.source.is_some() && self.is_listed_for(user, list) && self.sees_origin(user, list)
+    #[doc(hidden)]
+    pub fn playlists_shown_to(&self, view: View<'_>, user: &User) -> Vec<&Arc<Playlist>> {
+        let own = self.of(user).into_iter().filter(|list| list.source.is_none());
+        let mirrors = self.iter().filter(|list| {
+            list.source.is_some()
+                && self.is_listed_for(view.core, user, list)
+                && mirrors::sees_origin(view, user, list)
         });
         own.chain(mirrors).collect()
     }
 
-    /// What a person is called now.
-    pub fn name_of<'a>(&'a self, user: &'a User) -> &'a str {
-        match user {
-            User::Unverified(name) => name,
-            User::Person(id) => self.people.get(*id).map_or(FORGOTTEN_NAME, |it| it.author.name()),
-        }
-    }
-
     /// The entries of a playlist that a viewer can play.
-    pub(in crate::shard) fn playlist_members(
+    pub(in crate::shard) fn playlist_members<'a>(
         &self,
+        view: View<'a>,
         viewer: &Viewer,
         id: PlaylistId,
         waits: bool,
-    ) -> Vec<Member<'_>> {
+    ) -> Vec<Member<'a>> {
         let member = |entry: &Entry| {
-            let item = self.library.item(entry.item).filter(|item| self.may_use(viewer, item))?;
-            let item = self.playable_encoding(viewer, item);
-            self.is_member(item, waits).then_some(Member { key: entry.id.into(), item })
+            let item =
+                view.core.library.item(entry.item).filter(|item| view.may_use(viewer, item))?;
+            let item = view.playable_encoding(viewer, item);
+            view.is_member(item, waits).then_some(Member { key: entry.id.into(), item })
         };
-        self.playlist_seen_by(viewer, id)
+        self.playlist_seen_by(view, viewer, id)
             .iter()
             .flat_map(|list| list.entries.iter())
             .filter_map(member)
@@ -75,16 +85,24 @@ impl Shard {
     }
 
     /// Whether an upload is in a playlist that is listed for a viewer. A link alone does not count, since item ids can be guessed.
-    pub(in crate::shard) fn is_shared_by_playlist(&self, viewer: &Viewer, item: ItemId) -> bool {
-        let naming =
-            self.playlists.uploads.range((item, PlaylistId(0))..=(item, PlaylistId(u64::MAX)));
-        let mut lists = naming.filter_map(|((_, id), _)| self.playlists.lists.get(id));
-        lists.any(|list| self.is_listed_for(&self.acting_as(viewer, list), list))
+    pub(in crate::shard) fn is_shared_by_playlist(
+        &self,
+        core: &Core,
+        viewer: &Viewer,
+        item: ItemId,
+    ) -> bool {
+        let naming = self.uploads.range((item, PlaylistId(0))..=(item, PlaylistId(u64::MAX)));
+        let mut lists = naming.filter_map(|((_, id), _)| self.lists.get(id));
+        lists.any(|list| self.is_listed_for(core, &self.acting_as(viewer, list), list))
     }
 
     /// The playlist, unless it is a mirror.
-    pub(super) fn expect_editable(&self, edit: &Edit) -> Result<&Arc<Playlist>, Rejection> {
-        let list = self.playlist_for(&edit.user, edit.id)?;
+    pub(super) fn expect_editable(
+        &self,
+        view: View<'_>,
+        edit: &Edit,
+    ) -> Result<&Arc<Playlist>, Rejection> {
+        let list = self.playlist_for(view, &edit.user, edit.id)?;
         if list.source.is_some() {
             let message = format!(
                 "this playlist comes from a Subsonic server; change it there, or copy it with `jam playlist create NAME {}`",
@@ -96,51 +114,46 @@ impl Shard {
     }
 
     /// The playlist, if the sender owns or edits it.
-    pub(super) fn expect_editor(&self, edit: &Edit) -> Result<&Playlist, Rejection> {
-        let list = self.expect_editable(edit)?;
+    pub(super) fn expect_editor(
+        &self,
+        view: View<'_>,
+        edit: &Edit,
+    ) -> Result<&Playlist, Rejection> {
+        let list = self.expect_editable(view, edit)?;
         if list.is_likes {
             return Err(Rejection::likes_are_fixed());
         }
         if !list.has_member(&edit.user) {
             let message = format!(
                 "you are not an editor of this playlist; ask {} to make you one",
-                self.name_of(&list.owner)
+                view.name_of(&list.owner)
             );
             return Err(Rejection::other(ErrorCode::Forbidden, message));
         }
         Ok(list)
     }
 
-    pub(super) fn expect_owner(&self, edit: &Edit) -> Result<&Playlist, Rejection> {
-        let owner = &self.expect_editable(edit)?.owner;
+    pub(super) fn expect_owner(&self, view: View<'_>, edit: &Edit) -> Result<&Playlist, Rejection> {
+        let owner = &self.expect_editable(view, edit)?.owner;
         if *owner != edit.user {
             let message =
-                format!("only the owner of a playlist may do this; ask {}", self.name_of(owner));
+                format!("only the owner of a playlist may do this; ask {}", view.name_of(owner));
             return Err(Rejection::other(ErrorCode::Forbidden, message));
         }
-        self.expect_editor(edit)
+        self.expect_editor(view, edit)
     }
 
-    /// Whether somebody can be followed or be an editor.
-    pub(super) fn expect_person(&self, user: &User) -> Result<(), Rejection> {
-        if self.is_guest_or_gone(user) { Err(Denial::PersonUnknown.into()) } else { Ok(()) }
-    }
-
-    fn is_guest_or_gone(&self, user: &User) -> bool {
-        user.id().is_some_and(|id| self.people.get(id).is_none_or(|it| it.kind == Kind::Guest))
-    }
-
-    fn is_listed_for(&self, user: &User, list: &Playlist) -> bool {
+    fn is_listed_for(&self, core: &Core, user: &User, list: &Playlist) -> bool {
         list.has_member(user)
-            || list.visibility == Visibility::Public && !self.is_guest_or_gone(user)
-            || self.playlists.has_mark(user, &Mark::Playlist(list.id))
+            || list.visibility == Visibility::Public && !is_guest_or_gone(core, user)
+            || self.has_mark(user, &Mark::Playlist(list.id))
     }
 
     /// The user that a viewer counts as. A viewer without a login could claim any name, so they count as the unverified person
     /// with the most rights to the playlist.
     fn acting_as(&self, viewer: &Viewer, list: &Playlist) -> User {
         viewer.person().map(User::Person).unwrap_or_else(|| {
-            let follower = self.playlists.followers(Mark::Playlist(list.id)).next();
+            let follower = self.followers(Mark::Playlist(list.id)).next();
             let mut people =
                 [Some(&list.owner), list.editors.first(), follower].into_iter().flatten();
             people
@@ -149,6 +162,15 @@ impl Shard {
                 .unwrap_or_else(|| User::Unverified("".into()))
         })
     }
+}
+
+/// Whether somebody can be followed or be an editor.
+pub(super) fn expect_person(core: &Core, user: &User) -> Result<(), Rejection> {
+    if is_guest_or_gone(core, user) { Err(Denial::PersonUnknown.into()) } else { Ok(()) }
+}
+
+fn is_guest_or_gone(core: &Core, user: &User) -> bool {
+    user.id().is_some_and(|id| core.people.get(id).is_none_or(|it| it.kind == Kind::Guest))
 }
 
 impl Rejection {

@@ -1,14 +1,17 @@
 //! Adding, removing and moving entries. Every check comes before the first change.
 
 use super::smart::expect_not_smart;
-use super::{Edit, Edited, expect_at_most};
+use super::{Context, Edit, Holds, expect_at_most};
+use crate::answer::Count;
+use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId};
 use crate::library::{ITEMS_MAX, ItemId, PlaylistId};
-use crate::playlists::{BATCH_MAX, ENTRIES_MAX, Entry, OWN_ENTRIES_MAX, Playlist, User};
-use crate::shard::Shard;
+use crate::playlists::{BATCH_MAX, ENTRIES_MAX, Entry, OWN_ENTRIES_MAX, Playlist, Playlists};
+use crate::shard::Edited;
+use crate::shard::features::View;
 use crate::shard::uses::count_down;
 use crate::wire::log::v1 as log;
 
@@ -20,82 +23,44 @@ pub(super) enum Song {
     Track(TrackId),
 }
 
-impl Shard {
+impl Playlists {
     pub(super) fn add_entries(
         &mut self,
+        cx: &mut dyn Context,
         add: &log::AddEntries,
         edit: &Edit,
     ) -> Result<Edited, Rejection> {
-        let list = expect_not_smart(self.expect_editor(edit)?)?;
+        let list = expect_not_smart(self.expect_editor(cx.view(self), edit)?)?;
         expect_assigned(list, &[], add.before)?;
-        let songs = self.expect_songs(add.songs.as_ref(), edit)?;
+        let songs = expect_songs(cx.view(self), add.songs.as_ref(), edit)?;
         self.expect_space_in(list, songs.len())?;
         let first_entry = if songs.is_empty() { 0 } else { list.last_entry + 1 };
-        self.insert_songs(edit.id, &songs, add.before, edit)?;
+        self.insert_songs(cx, edit.id, &songs, add.before, edit)?;
         Ok(Edited { count: songs.len() as u32, first_entry })
     }
 
     pub(super) fn remove_entries(
         &mut self,
+        cx: &mut dyn Context,
         remove: &log::RemoveEntries,
         edit: &Edit,
-    ) -> Result<u64, Rejection> {
-        let list = expect_not_smart(self.expect_editor(edit)?)?;
+    ) -> Result<Count, Rejection> {
+        let list = expect_not_smart(self.expect_editor(cx.view(self), edit)?)?;
         expect_assigned(list, &remove.entries, 0)?;
-        Ok(self.take_entries(edit.id, &remove.entries, edit.now_unix))
+        Ok(Count::of(self.take_entries(cx, edit.id, &remove.entries, edit.now_unix)))
     }
 
     pub(super) fn move_entries(
         &mut self,
+        cx: &mut dyn Context,
         reorder: &log::MoveEntries,
         edit: &Edit,
-    ) -> Result<u64, Rejection> {
-        let list = expect_not_smart(self.expect_editor(edit)?)?;
+    ) -> Result<Count, Rejection> {
+        let list = expect_not_smart(self.expect_editor(cx.view(self), edit)?)?;
         expect_assigned(list, &reorder.entries, reorder.before)?;
-        let list = self.playlists.list_mut(edit.id);
+        let list = self.list_mut(edit.id);
         list.changed_unix = edit.now_unix;
-        Ok(list.reorder(&reorder.entries, reorder.before) as u64)
-    }
-
-    pub(super) fn expect_songs(
-        &self,
-        songs: Option<&log::SongList>,
-        edit: &Edit,
-    ) -> Result<Vec<Song>, Rejection> {
-        let Some(songs) = songs else { return Ok(Vec::new()) };
-        expect_batch(songs.items.len() + songs.entries.len())?;
-        let mut tracks = songs.tracks.iter();
-        let song = |item: &u32| -> Result<Song, Rejection> {
-            if *item != 0 {
-                return Ok(Song::Item(self.item_for(&edit.viewer, ItemId(*item))?.id));
-            }
-            let track = tracks.next().ok_or(Malformed::Missing("the track"))?;
-            self.expect_heard(TrackId::from_wire(track).map_err(Malformed::from)?, edit)
-        };
-        let mut all = songs.items.iter().map(song).collect::<Result<Vec<_>, _>>()?;
-        if !songs.room.is_empty() {
-            let code = RoomCode::parse(&songs.room).map_err(Malformed::from)?;
-            self.may_enter(edit.user.id(), &code)?;
-            let room = self.room(&code).ok_or(Rejection::RoomUnknown(code))?;
-            for entry in songs.entries.iter().filter_map(|id| room.entry(EntryId(*id))) {
-                all.push(self.expect_heard(entry.track, edit)?);
-            }
-        }
-        let new = all.iter().filter(|song| matches!(song, Song::Track(_))).count();
-        expect_at_most(self.library.item_count() + new, ITEMS_MAX, "songs in the library")?;
-        Ok(all)
-    }
-
-    /// A song heard in a room may be from a source that the sender does not see. Listing it gives them no access.
-    fn expect_heard(&self, track: TrackId, edit: &Edit) -> Result<Song, Rejection> {
-        if self.track(&track).is_none()
-            || edit.user.id().is_some_and(|id| !self.may_hear(id, &track))
-        {
-            return Err(Rejection::TrackGone(track));
-        }
-        let items = self.library.items_of(track);
-        let best = items.min_by_key(|it| (!edit.viewer.sees(it), it.source.is_some()));
-        Ok(best.map_or(Song::Track(track), |item| Song::Item(item.id)))
+        Ok(Count::of(list.reorder(&reorder.entries, reorder.before)))
     }
 
     pub(super) fn expect_space_in(&self, list: &Playlist, more: usize) -> Result<(), Rejection> {
@@ -107,14 +72,15 @@ impl Shard {
                 "this playlist has used all entry numbers; make a copy of it",
             ));
         }
-        let own = self.playlists.collections.get(&list.owner).map_or(0, |own| own.entries);
+        let own = self.collections.get(&list.owner).map_or(0, |own| own.entries);
         expect_at_most(own + more, OWN_ENTRIES_MAX, "songs in all of a person's playlists")?;
         self.expect_records(more, [&list.owner])
     }
 
-    /// Does not fail for what [`Self::expect_songs`] returned.
+    /// Does not fail for what [`expect_songs`] returned.
     pub(super) fn insert_songs(
         &mut self,
+        cx: &mut dyn Context,
         id: PlaylistId,
         songs: &[Song],
         before: u32,
@@ -124,70 +90,132 @@ impl Shard {
         for song in songs {
             let item = match *song {
                 Song::Item(item) => item,
-                Song::Track(track) => self.item_for_track(track, edit.now_unix)?,
+                Song::Track(track) => cx.item_for_track(track, edit.now_unix)?,
             };
-            items.push((item, self.library.item(item).map_or(0, |it| it.details().length_ms)));
+            items.push((item, cx.library.item(item).map_or(0, |it| it.details().length_ms)));
         }
-        let list = self.playlists.list_mut(id);
+        let list = self.list_mut(id);
         list.changed_unix = edit.now_unix;
         list.add(&items, &edit.user, before);
         let owner = list.owner.clone();
-        items.iter().for_each(|(item, _)| self.count_entry(id, &owner, *item));
+        items.iter().for_each(|(item, _)| self.count_entry(cx, id, &owner, *item));
         Ok(())
     }
 
     /// Returns how many of the entries were there.
-    pub(super) fn take_entries(&mut self, id: PlaylistId, entries: &[u32], now_unix: i64) -> u64 {
-        let list = self.playlists.list_mut(id);
+    pub(super) fn take_entries(
+        &mut self,
+        cx: &mut dyn Holds,
+        id: PlaylistId,
+        entries: &[u32],
+        now_unix: i64,
+    ) -> usize {
+        let list = self.list_mut(id);
         list.changed_unix = now_unix;
         let removed: Vec<_> = entries.iter().filter_map(|entry| list.remove(*entry)).collect();
         let owner = list.owner.clone();
-        removed.iter().for_each(|entry| self.discount_entry(id, &owner, entry.item));
-        removed.len() as u64
+        removed.iter().for_each(|entry| self.discount_entry(cx, id, &owner, entry.item));
+        removed.len()
     }
 
     /// Makes the entries that name an upload name a song instead. They keep their numbers and positions. Likes are left alone.
-    pub(in crate::shard) fn redirect_entries(&mut self, song: ItemId, upload: ItemId) {
+    pub(in crate::shard) fn redirect_entries(
+        &mut self,
+        cx: &mut dyn Holds,
+        song: ItemId,
+        upload: ItemId,
+    ) {
         let all = (upload, PlaylistId(0))..=(upload, PlaylistId(u64::MAX));
-        let naming = self.playlists.uploads.range(all);
-        let lists = naming.filter_map(|((_, id), _)| self.playlists.lists.get(id));
+        let naming = self.uploads.range(all);
+        let lists = naming.filter_map(|((_, id), _)| self.lists.get(id));
         let lists: Vec<_> = lists.filter(|list| !list.is_likes).cloned().collect();
         for old in lists {
-            self.playlists.revision += 1;
+            self.revision += 1;
             for entry in old.entries.iter().filter(|entry| entry.item == upload) {
                 let next = old.entries.starting_with(entry.id).nth(1).map_or(0, |it| it.id);
-                let entries = &mut self.playlists.list_mut(old.id).entries;
+                let entries = &mut self.list_mut(old.id).entries;
                 entries.remove(entry.id);
                 entries.insert(Entry { item: song, ..*entry }, next);
-                self.count_entry(old.id, &old.owner, song);
-                self.discount_entry(old.id, &old.owner, upload);
+                self.count_entry(cx, old.id, &old.owner, song);
+                self.discount_entry(cx, old.id, &old.owner, upload);
             }
         }
     }
 
     /// Counts an entry towards the limits, and keeps its song.
-    pub(super) fn count_entry(&mut self, id: PlaylistId, owner: &User, item: ItemId) {
-        self.playlists.records += 1;
+    pub(super) fn count_entry(
+        &mut self,
+        cx: &mut dyn Holds,
+        id: PlaylistId,
+        owner: &User,
+        item: ItemId,
+    ) {
+        self.records += 1;
         if self.is_mirror(id) {
             return;
         }
-        self.hold_item(item, owner.id());
-        self.playlists.collections.entry(owner.clone()).or_default().entries += 1;
-        if self.library.item(item).is_some_and(|item| item.source.is_none()) {
-            *self.playlists.uploads.entry((item, id)).or_default() += 1;
+        cx.hold_item(item, owner.id());
+        self.collections.entry(owner.clone()).or_default().entries += 1;
+        if cx.library.item(item).is_some_and(|item| item.source.is_none()) {
+            *self.uploads.entry((item, id)).or_default() += 1;
         }
     }
 
     /// Undoes one [`Self::count_entry`].
-    pub(super) fn discount_entry(&mut self, id: PlaylistId, owner: &User, item: ItemId) {
-        self.playlists.records -= 1;
+    pub(super) fn discount_entry(
+        &mut self,
+        cx: &mut dyn Holds,
+        id: PlaylistId,
+        owner: &User,
+        item: ItemId,
+    ) {
+        self.records -= 1;
         if self.is_mirror(id) {
             return;
         }
-        self.release_item(item, owner.id());
-        self.playlists.collections.entry(owner.clone()).or_default().entries -= 1;
-        count_down(&mut self.playlists.uploads, &(item, id));
+        cx.release_item(item, owner.id());
+        self.collections.entry(owner.clone()).or_default().entries -= 1;
+        count_down(&mut self.uploads, &(item, id));
     }
+}
+
+pub(super) fn expect_songs(
+    view: View<'_>,
+    songs: Option<&log::SongList>,
+    edit: &Edit,
+) -> Result<Vec<Song>, Rejection> {
+    let Some(songs) = songs else { return Ok(Vec::new()) };
+    expect_batch(songs.items.len() + songs.entries.len())?;
+    let mut tracks = songs.tracks.iter();
+    let song = |item: &u32| -> Result<Song, Rejection> {
+        if *item != 0 {
+            return Ok(Song::Item(view.item_for(&edit.viewer, ItemId(*item))?.id));
+        }
+        let track = tracks.next().ok_or(Malformed::Missing("the track"))?;
+        expect_heard(view, TrackId::from_wire(track).map_err(Malformed::from)?, edit)
+    };
+    let mut all = songs.items.iter().map(song).collect::<Result<Vec<_>, _>>()?;
+    if !songs.room.is_empty() {
+        let code = RoomCode::parse(&songs.room).map_err(Malformed::from)?;
+        view.may_enter(edit.user.id(), &code)?;
+        let room = view.room(&code).ok_or(Rejection::RoomUnknown(code))?;
+        for entry in songs.entries.iter().filter_map(|id| room.entry(EntryId(*id))) {
+            all.push(expect_heard(view, entry.track, edit)?);
+        }
+    }
+    let new = all.iter().filter(|song| matches!(song, Song::Track(_))).count();
+    expect_at_most(view.library.item_count() + new, ITEMS_MAX, "songs in the library")?;
+    Ok(all)
+}
+
+/// A song heard in a room may be from a source that the sender does not see. Listing it gives them no access.
+fn expect_heard(view: View<'_>, track: TrackId, edit: &Edit) -> Result<Song, Rejection> {
+    if view.track(&track).is_none() || edit.user.id().is_some_and(|id| !view.may_hear(id, &track)) {
+        return Err(Rejection::TrackGone(track));
+    }
+    let items = view.library.items_of(track);
+    let best = items.min_by_key(|it| (!edit.viewer.sees(it), it.source.is_some()));
+    Ok(best.map_or(Song::Track(track), |item| Song::Item(item.id)))
 }
 
 /// An entry that is gone lost a race with another editor, which is no error. One that never existed is a mistake.

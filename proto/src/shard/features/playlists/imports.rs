@@ -8,14 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::entries::Song;
 use super::ratings::{expect_stars, parse_subject};
-use super::{Edit, expect_at_most, invalid};
+use super::{Context, Edit, Holds, expect_at_most, invalid};
+use crate::answer::Count;
+use crate::author::User;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::library::{Group, ItemId};
 use crate::playlists::{
-    IMPORT_BATCH_MAX, Imported, MARKS_MAX, Mark, Marked, RATINGS_MAX, Ratings, Subject, User,
+    IMPORT_BATCH_MAX, Imported, MARKS_MAX, Mark, Marked, Playlists, RATINGS_MAX, Ratings, Subject,
 };
-use crate::shard::Shard;
+use crate::shard::Core;
 use crate::wire::log::v1 as log;
 use crate::wire::v1::{ImportRatingsRequest, ImportedRecord};
 
@@ -26,54 +28,64 @@ struct Stars {
     groups: Vec<(Group, i64)>,
 }
 
-impl Shard {
+impl Playlists {
     /// Answers with the number of records that name nothing that the sender sees.
     pub(super) fn import_ratings(
         &mut self,
+        cx: &mut dyn Context,
         batch: &ImportRatingsRequest,
         edit: &Edit,
-    ) -> Result<u64, Rejection> {
+    ) -> Result<Count, Rejection> {
         expect_at_most(batch.records.len(), IMPORT_BATCH_MAX, "records in a batch")?;
         let mut known = Vec::new();
         for record in &batch.records {
             expect_stars(record.rating)?;
-            let subject = parse_subject(&record.id)?.current(&self.library);
-            known.extend(self.expect_seen(subject, edit).ok().map(|()| (subject, record)));
+            let subject = parse_subject(&record.id)?.current(&cx.library);
+            known.extend(
+                self.expect_seen(cx.view(self), subject, edit).ok().map(|()| (subject, record)),
+            );
         }
-        let unknown = (batch.records.len() - known.len()) as u64;
-        let mut ratings = self.ratings_for_change(&edit.user, known.iter().map(|it| it.0));
+        let unknown = Count::of(batch.records.len() - known.len());
+        let mut ratings = self.ratings_for_change(cx, &edit.user, known.iter().map(|it| it.0));
         let Some(run) = advance(ratings.run, batch)? else { return Ok(unknown) };
         ratings.run = run;
-        let stars = self.add_records(&mut ratings, &known, edit);
+        let stars = self.add_records(cx, &mut ratings, &known, edit);
         let what = "records of interrupted imports (undo the import first)";
         expect_at_most(ratings.imported.len(), 2 * RATINGS_MAX, what)?;
         let new_likes = stars.songs.len() + stars.groups.len();
         self.expect_space_for_ratings(&edit.user, &ratings, new_likes)?;
 
-        self.like_stars(stars, edit)?;
+        self.like_stars(cx, stars, edit)?;
         if batch.last {
-            self.remove_earlier_runs(&mut ratings, edit);
+            self.remove_earlier_runs(cx, &mut ratings, edit);
         }
-        self.playlists.put_ratings(&edit.user, ratings);
+        self.put_ratings(&edit.user, ratings);
         Ok(unknown)
     }
 
     /// The person has liked or unliked these in Jam, so no import removes them.
-    pub(super) fn release_likes(&mut self, user: &User, songs: &[u32], marks: &BTreeSet<Mark>) {
-        if self.playlists.stored_ratings(user).imported.is_empty() {
+    pub(super) fn release_likes(
+        &mut self,
+        core: &Core,
+        user: &User,
+        songs: &[u32],
+        marks: &BTreeSet<Mark>,
+    ) {
+        if self.stored_ratings(user).imported.is_empty() {
             return;
         }
         let groups = marks.iter().filter_map(Mark::group).map(Subject::Group);
-        let mut ratings = self.ratings_for_change(user, groups.clone());
+        let mut ratings = self.ratings_for_change(core, user, groups.clone());
         for subject in songs.iter().map(|id| Subject::Song(ItemId(*id))).chain(groups) {
-            ratings.release_like(subject.current(&self.library));
+            ratings.release_like(subject.current(&core.library));
         }
-        self.playlists.put_ratings(user, ratings);
+        self.put_ratings(user, ratings);
     }
 
     /// A star that an earlier run brought is not liked again, because the person may have unliked it since.
     fn add_records(
         &self,
+        core: &Core,
         ratings: &mut Ratings,
         records: &[(Subject, &ImportedRecord)],
         edit: &Edit,
@@ -84,10 +96,10 @@ impl Shard {
         for &(subject, record) in records {
             let stored = ratings.imported.entry(subject).or_default();
             let mut is_liked = || match subject {
-                Subject::Song(id) => self.playlists.likes(&edit.user, id),
-                Subject::Group(group) => {
-                    saved.get_or_insert_with(|| self.saved_groups(&edit.user)).contains_key(&group)
-                }
+                Subject::Song(id) => self.likes(&edit.user, id),
+                Subject::Group(group) => saved
+                    .get_or_insert_with(|| self.saved_groups(core, &edit.user))
+                    .contains_key(&group),
             };
             let owns_like = record.starred && !stored.is_starred() && !is_liked();
             let date = Some(record.starred_unix).filter(|it| (1..edit.now_unix).contains(it));
@@ -110,12 +122,17 @@ impl Shard {
     }
 
     /// Each song goes where its date belongs among the likes. A refusal changes nothing.
-    fn like_stars(&mut self, mut stars: Stars, edit: &Edit) -> Result<(), Rejection> {
-        let marked = self.playlists.collections.get(&edit.user).map_or(0, |own| own.marks.len());
+    fn like_stars(
+        &mut self,
+        cx: &mut dyn Context,
+        mut stars: Stars,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
+        let marked = self.collections.get(&edit.user).map_or(0, |own| own.marks.len());
         expect_at_most(marked + stars.groups.len(), MARKS_MAX, "saved albums and follows")?;
         if !stars.songs.is_empty() {
             let id = self.likes_with_space(stars.songs.len(), edit)?;
-            let earlier = self.playlists.list_mut(id).entries.clone();
+            let earlier = self.list_mut(id).entries.clone();
             let mut older = earlier.iter().peekable();
             let mut dated = edit.clone();
             stars.songs.sort_by_key(|(_, date)| Reverse(*date));
@@ -123,21 +140,21 @@ impl Shard {
                 while older.next_if(|entry| entry.added_unix >= date).is_some() {}
                 let before = older.peek().map_or(0, |entry| entry.id);
                 dated.now_unix = date;
-                self.insert_songs(id, &[Song::Item(song)], before, &dated)?;
+                self.insert_songs(cx, id, &[Song::Item(song)], before, &dated)?;
             }
-            self.playlists.list_mut(id).changed_unix = edit.now_unix;
+            self.list_mut(id).changed_unix = edit.now_unix;
         }
         for (group, added_unix) in stars.groups {
-            let marked = Marked { revision: self.playlists.revision, added_unix };
-            self.playlists.mark(&edit.user, &Mark::Group(group), marked);
+            let marked = Marked { revision: self.revision, added_unix };
+            self.mark(&edit.user, &Mark::Group(group), marked);
         }
         Ok(())
     }
 
-    fn remove_earlier_runs(&mut self, ratings: &mut Ratings, edit: &Edit) {
-        ratings.follow_renames(&self.library);
+    fn remove_earlier_runs(&mut self, cx: &mut dyn Holds, ratings: &mut Ratings, edit: &Edit) {
+        ratings.follow_renames(&cx.library);
         let run = ratings.run.number;
-        let saved = self.saved_groups(&edit.user);
+        let saved = self.saved_groups(cx, &edit.user);
         let mut songs = Vec::new();
         for (&subject, record) in ratings.imported.clone().iter() {
             let has_lost_star = record.is_starred() && record.starred_in != run;
@@ -153,22 +170,22 @@ impl Shard {
                 // If renames have joined several marks, one of them may be the person's own.
                 Subject::Group(group) => {
                     if let Some([only]) = saved.get(&group).map(Vec::as_slice) {
-                        self.playlists.unmark(&edit.user, &Mark::Group(*only));
+                        self.unmark(&edit.user, &Mark::Group(*only));
                     }
                 }
             }
         }
-        let likes = self.playlists.likes_of(&edit.user).map(|likes| likes.id);
+        let likes = self.likes_of(&edit.user).map(|likes| likes.id);
         if let Some(likes) = likes.filter(|_| !songs.is_empty()) {
-            self.take_entries(likes, &songs, edit.now_unix);
+            self.take_entries(cx, likes, &songs, edit.now_unix);
         }
     }
 
     /// The albums and artists that a person has marked, by their current ids.
-    fn saved_groups(&self, user: &User) -> BTreeMap<Group, Vec<Group>> {
+    fn saved_groups(&self, core: &Core, user: &User) -> BTreeMap<Group, Vec<Group>> {
         let mut all = BTreeMap::<_, Vec<_>>::new();
-        for group in self.playlists.marks_of(user).filter_map(|(mark, _)| mark.group()) {
-            all.entry(self.library.resolve(group)).or_default().push(group);
+        for group in self.marks_of(user).filter_map(|(mark, _)| mark.group()) {
+            all.entry(core.library.resolve(group)).or_default().push(group);
         }
         all
     }

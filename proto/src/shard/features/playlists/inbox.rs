@@ -1,14 +1,15 @@
 //! Reading and dismissing what an inbox shows, blocking people, and recording the edits of shared playlists.
 
-use super::{Edit, expect_at_most, invalid};
+use super::{Context, Edit, access, expect_at_most, invalid};
+use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::check_text;
 use crate::level::FeatureLevel;
-use crate::playlists::{Mark, Playlist, User};
-use crate::shard::{Applied, Shard, Times};
+use crate::playlists::{Mark, Playlist, Playlists};
+use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1 as log;
 use crate::wire::v1 as wire;
 use log::playlist_change::Kind as Change;
@@ -23,9 +24,10 @@ const RUNS_MAX: usize = 8;
 /// After so long a break, a person's edits are counted from zero.
 const RUN_BREAK_SECS: i64 = 3600;
 
-impl Shard {
+impl Playlists {
     pub(super) fn change_social(
         &mut self,
+        cx: &mut dyn Context,
         change: &log::SocialChange,
         edit: &Edit,
         times: Times,
@@ -34,35 +36,40 @@ impl Shard {
         edit.user.id().ok_or(Denial::NeedsLogin)?;
         match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
             Kind::MarkRead(position) => {
-                let revision = position.revision.min(self.playlists.revision);
-                let item = position.item.min(self.library.last_item);
-                self.playlists.edit_inbox(&edit.user, |inbox| {
+                let revision = position.revision.min(self.revision);
+                let item = position.item.min(cx.library.last_item);
+                self.edit_inbox(&edit.user, |inbox| {
                     inbox.read_revision = inbox.read_revision.max(revision);
                     inbox.read_item = inbox.read_item.max(item);
                 });
                 Ok(())
             }
-            Kind::Invite(asked) => self.invite_account(asked, edit),
+            Kind::Invite(asked) => self.invite_account(cx, asked, edit),
             Kind::Answer(asked) => match asked.action.as_str() {
-                "accept" => self.accept_invitation(&asked.id, edit, times, applied),
+                "accept" => self.accept_invitation(cx, &asked.id, edit, times, applied),
                 "dismiss" => self.dismiss_in_inbox(asked, &edit.user),
                 "restore" => {
-                    self.playlists.edit_inbox(&edit.user, |inbox| {
+                    self.edit_inbox(&edit.user, |inbox| {
                         inbox.dismissed.retain(|it| it.id != asked.id);
                     });
                     Ok(())
                 }
                 _ => Err(invalid("the action must be accept, dismiss or restore")),
             },
-            Kind::Restrict(asked) => self.restrict_person(asked, &edit.user),
+            Kind::Restrict(asked) => self.restrict_person(cx, asked, &edit.user),
         }
     }
 
     /// Whether `sender` may follow a person, invite them or make them an editor.
-    pub(super) fn expect_reachable(&self, user: &User, sender: &User) -> Result<(), Rejection> {
-        self.expect_person(user)?;
-        if self.playlists.blocks(user, sender) {
-            let name = self.name_of(user);
+    pub(super) fn expect_reachable(
+        &self,
+        core: &Core,
+        user: &User,
+        sender: &User,
+    ) -> Result<(), Rejection> {
+        access::expect_person(core, user)?;
+        if self.blocks(user, sender) {
+            let name = core.name_of(user);
             let message = format!("you can't follow or invite {name}; only they can change that");
             return Err(Rejection::other(ErrorCode::Forbidden, message));
         }
@@ -70,41 +77,51 @@ impl Shard {
     }
 
     /// Notes an applied change of a playlist's entries for the others who have it.
-    pub(super) fn record_entry_edit(&mut self, change: &Change, count: u32, edit: &Edit) {
+    pub(super) fn record_entry_edit(
+        &mut self,
+        core: &Core,
+        change: &Change,
+        count: u32,
+        edit: &Edit,
+    ) {
         let add = |sum: &mut u32| *sum = sum.saturating_add(count);
         match change {
             _ if count == 0 => {}
-            Change::Add(_) => self.record_edit(edit, |run| add(&mut run.added)),
-            Change::Remove(_) => self.record_edit(edit, |run| add(&mut run.removed)),
-            Change::Move(_) => self.record_edit(edit, |run| add(&mut run.moved)),
+            Change::Add(_) => self.record_edit(core, edit, |run| add(&mut run.added)),
+            Change::Remove(_) => self.record_edit(core, edit, |run| add(&mut run.removed)),
+            Change::Move(_) => self.record_edit(core, edit, |run| add(&mut run.moved)),
             _ => {}
         }
     }
 
     /// A full cluster leaves the edit out of inboxes rather than refusing it.
-    pub(super) fn record_edit(&mut self, edit: &Edit, note: impl FnOnce(&mut log::EditRun)) {
+    pub(super) fn record_edit(
+        &mut self,
+        core: &Core,
+        edit: &Edit,
+        note: impl FnOnce(&mut log::EditRun),
+    ) {
         let is_shared = |list: &Playlist| {
-            !list.editors.is_empty()
-                || self.playlists.followers(Mark::Playlist(list.id)).next().is_some()
+            !list.editors.is_empty() || self.followers(Mark::Playlist(list.id)).next().is_some()
         };
-        if self.level < FeatureLevel::DAILY
-            || !self.playlists.lists.get(&edit.id).is_some_and(|list| is_shared(list))
+        if core.level < FeatureLevel::DAILY
+            || !self.lists.get(&edit.id).is_some_and(|list| is_shared(list))
             || self.expect_records(1, []).is_err()
         {
             return;
         }
         let person = edit.user.to_string();
-        let mut runs = self.playlists.edit_runs(edit.id).to_vec();
+        let mut runs = self.edit_runs(edit.id).to_vec();
         let own = runs.iter().position(|run| run.person == person).map(|at| runs.remove(at));
         let own = own.filter(|run| edit.now_unix.saturating_sub(run.at_unix) < RUN_BREAK_SECS);
-        let revision = self.playlists.revision;
+        let revision = self.revision;
         let at_unix = edit.now_unix;
         let mut run = log::EditRun { person, revision, at_unix, ..own.unwrap_or_default() };
         note(&mut run);
         runs.push(run);
         runs.drain(..runs.len().saturating_sub(RUNS_MAX));
-        self.playlists.put_edit_runs(edit.id, runs);
-        self.playlists.ensure_inbox(&edit.user);
+        self.put_edit_runs(edit.id, runs);
+        self.ensure_inbox(&edit.user);
     }
 
     fn dismiss_in_inbox(
@@ -116,7 +133,7 @@ impl Shard {
             return Err(invalid("give the id and the serial of an item in your inbox"));
         }
         self.expect_records(1, [])?;
-        self.playlists.edit_inbox(user, |inbox| {
+        self.edit_inbox(user, |inbox| {
             let serial = inbox.dismissed_up_to(&asked.id).max(asked.serial);
             let all = &mut inbox.dismissed;
             all.retain(|it| it.id != asked.id);
@@ -128,6 +145,7 @@ impl Shard {
 
     fn restrict_person(
         &mut self,
+        core: &Core,
         asked: &wire::RestrictPersonRequest,
         user: &User,
     ) -> Result<(), Rejection> {
@@ -136,25 +154,25 @@ impl Shard {
         match asked.action.as_str() {
             _ if other == *user => return Err(invalid("choose somebody other than yourself")),
             "remove_follower" => {}
-            "block" if self.playlists.blocks(user, &other) => {}
+            "block" if self.blocks(user, &other) => {}
             "block" => {
-                self.expect_person(&other)?;
-                if other.id().is_none() && !self.playlists.collections.contains_key(&other) {
+                access::expect_person(core, &other)?;
+                if other.id().is_none() && !self.collections.contains_key(&other) {
                     return Err(Denial::PersonUnknown.into());
                 }
-                let blocked = self.playlists.inbox(user).blocked.len();
+                let blocked = self.inbox(user).blocked.len();
                 expect_at_most(blocked + 1, BLOCKED_MAX, "blocked people")?;
                 self.expect_records(1, [])?;
-                self.playlists.edit_inbox(user, |inbox| inbox.blocked.push(id));
-                self.playlists.ensure_inbox(&other);
+                self.edit_inbox(user, |inbox| inbox.blocked.push(id));
+                self.ensure_inbox(&other);
             }
             "unblock" => {
-                self.playlists.edit_inbox(user, |inbox| inbox.blocked.retain(|it| *it != id));
+                self.edit_inbox(user, |inbox| inbox.blocked.retain(|it| *it != id));
                 return Ok(());
             }
             _ => return Err(invalid("the action must be remove_follower, block or unblock")),
         }
-        self.playlists.unmark(&other, &Mark::Person(user.clone()));
+        self.unmark(&other, &Mark::Person(user.clone()));
         Ok(())
     }
 }

@@ -4,7 +4,8 @@
 //! or dismissed counts against its sender for a day, so sending it again and again notifies nobody.
 
 use super::smart::expect_not_smart;
-use super::{Edit, expect_at_most, invalid};
+use super::{Context, Edit, expect_at_most, invalid};
+use crate::author::User;
 use crate::command::Rejection;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
@@ -12,10 +13,11 @@ use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::library::{PlaylistId, Selection};
 use crate::people::{Person, may_invite};
-use crate::playlists::{EDITORS_MAX, INBOX_SECS, User, Visibility};
+use crate::playlists::{EDITORS_MAX, INBOX_SECS, Playlists, Visibility};
 use crate::rules::Role;
 use crate::settings::Cap;
-use crate::shard::{Applied, Shard, Times, weight};
+use crate::shard::features::View;
+use crate::shard::{Applied, Core, Times, weight};
 use crate::wire::log::v1::{SetLikes, StoredInvitation};
 use crate::wire::v1::InvitationRequest;
 
@@ -48,55 +50,62 @@ impl Offer {
     }
 }
 
-impl Shard {
+impl Playlists {
     /// Whether its recipient can still accept an invitation.
-    pub fn is_invitation_open(&self, to: &User, it: &StoredInvitation, now_unix: i64) -> bool {
+    #[doc(hidden)]
+    pub fn is_invitation_open(
+        &self,
+        view: View<'_>,
+        to: &User,
+        it: &StoredInvitation,
+        now_unix: i64,
+    ) -> bool {
         !it.withdrawn
             && now_unix.saturating_sub(it.sent_unix) < INBOX_SECS
-            && self.check_invitation(to, it).is_ok()
+            && self.check_invitation(view, to, it).is_ok()
     }
 
     pub(super) fn invite_account(
         &mut self,
+        cx: &mut dyn Context,
         asked: &InvitationRequest,
         edit: &Edit,
     ) -> Result<(), Rejection> {
         let to = User::parse(&asked.person).ok_or(Denial::PersonUnknown)?;
         let new = self.new_invitation(asked.target.clone(), &asked.role, edit);
         if !asked.withdraw {
-            return self.deliver_invitation(&to, new);
+            return self.deliver_invitation(cx, &to, new);
         }
-        if let Some(at) =
-            self.playlists.inbox(&to).invitations.iter().position(|it| repeats(it, &new))
-        {
-            self.playlists.edit_inbox(&to, |inbox| inbox.invitations[at].withdrawn = true);
+        if let Some(at) = self.inbox(&to).invitations.iter().position(|it| repeats(it, &new)) {
+            self.edit_inbox(&to, |inbox| inbox.invitations[at].withdrawn = true);
         }
         Ok(())
     }
 
     /// Tells somebody that the owner has made them an editor.
-    pub(super) fn announce_editor(&mut self, editor: &User, edit: &Edit) {
-        if self.level >= FeatureLevel::DAILY {
+    pub(super) fn announce_editor(&mut self, cx: &mut dyn Context, editor: &User, edit: &Edit) {
+        if cx.level >= FeatureLevel::DAILY {
             let notice = self.new_invitation(edit.id.to_string(), EDITOR, edit);
             // They are an editor even if they have no inbox, or no space in it.
-            let _ = self.deliver_invitation(editor, StoredInvitation { granted: true, ..notice });
+            let _ =
+                self.deliver_invitation(cx, editor, StoredInvitation { granted: true, ..notice });
         }
     }
 
     /// An editor who leaves or is removed can't return by an earlier invitation.
     pub(super) fn end_editor_invitation(&mut self, editor: &User, id: PlaylistId) {
-        let inbox = self.playlists.inbox(editor);
+        let inbox = self.inbox(editor);
         let target = id.to_string();
         if let Some(at) =
             inbox.invitations.iter().position(|it| it.target == target && it.role == EDITOR)
         {
-            self.playlists.edit_inbox(editor, |inbox| inbox.invitations[at].withdrawn = true);
+            self.edit_inbox(editor, |inbox| inbox.invitations[at].withdrawn = true);
         }
     }
 
     /// Withdraws all that an account has sent. A notice to an editor stays, since it gives nothing.
-    pub(in crate::shard) fn end_invitations_of(&mut self, person: PersonId) {
-        if self.level < FeatureLevel::TRUST {
+    pub(in crate::shard) fn end_invitations_of(&mut self, core: &Core, person: PersonId) {
+        if core.level < FeatureLevel::TRUST {
             return;
         }
         let sender = User::Person(person).to_string();
@@ -111,11 +120,11 @@ impl Shard {
 
     fn withdraw_invitations(&mut self, is_meant: impl Fn(&StoredInvitation) -> bool) {
         let is_open = |it: &StoredInvitation| is_meant(it) && !it.withdrawn;
-        let inboxes = self.playlists.inboxes().filter(|it| it.invitations.iter().any(is_open));
+        let inboxes = self.inboxes().filter(|it| it.invitations.iter().any(is_open));
         let recipients: Vec<User> = inboxes.filter_map(|it| User::parse(&it.person)).collect();
         for recipient in recipients {
-            self.playlists.revision += 1;
-            self.playlists.edit_inbox(&recipient, |inbox| {
+            self.revision += 1;
+            self.edit_inbox(&recipient, |inbox| {
                 inbox.invitations.iter_mut().for_each(|it| it.withdrawn |= is_open(it));
             });
         }
@@ -123,31 +132,33 @@ impl Shard {
 
     pub(super) fn accept_invitation(
         &mut self,
+        cx: &mut dyn Context,
         id: &str,
         edit: &Edit,
         times: Times,
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
         let user = &edit.user;
-        let inbox = self.playlists.inbox(&edit.user);
+        let inbox = self.inbox(&edit.user);
         let found = inbox.invitations.iter().find(|it| it.id() == id);
-        let found = found.filter(|it| self.is_invitation_open(user, it, edit.now_unix));
+        let found =
+            found.filter(|it| self.is_invitation_open(cx.view(self), user, it, edit.now_unix));
         let found = found.ok_or(Denial::InviteVoid)?;
         match Offer::of(found)? {
-            Offer::Room(code, role) => self.join_invited(user, code, role, times, applied)?,
+            Offer::Room(code, role) => self.join_invited(cx, user, code, role, times, applied)?,
             Offer::Editor(_) if found.granted => {}
             Offer::Editor(id) => {
-                let editors = self.playlists.lists[&id].editors.len();
+                let editors = self.lists[&id].editors.len();
                 expect_at_most(editors + 1, EDITORS_MAX, "editors of a playlist")?;
                 self.expect_records(0, [user])?;
-                self.playlists.add_editor(id, user);
+                self.add_editor(id, user);
             }
             Offer::Follower(id) => {
                 let follow = SetLikes { marks: vec![id.to_string()], ..SetLikes::default() };
-                self.set_likes(&follow, edit)?;
+                self.set_likes(cx, &follow, edit)?;
             }
         }
-        self.playlists.edit_inbox(user, |inbox| {
+        self.edit_inbox(user, |inbox| {
             inbox.invitations.retain(|it| it.target != found.target || it.role != found.role);
         });
         Ok(())
@@ -155,32 +166,33 @@ impl Shard {
 
     /// A member keeps their role, and a visitor loses nothing.
     fn join_invited(
-        &mut self,
+        &self,
+        cx: &mut dyn Context,
         user: &User,
         code: RoomCode,
         role: Role,
         times: Times,
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
-        let author = self.invitation_party(user)?.author.clone();
-        let room = self.room(&code).ok_or(Denial::RoomUnknown)?;
+        let author = invitation_party(cx, user)?.author.clone();
+        let room = cx.room(&code).ok_or(Denial::RoomUnknown)?;
         if room.member_role(&author).is_some() {
             return Ok(());
         }
-        room.expect_capacity_for(&author, self.settings.cap(Cap::Members))?;
-        if let Some(full) = self.refusal_to_grow(weight::ENTRY_BYTES) {
+        room.expect_capacity_for(&author, cx.settings.cap(Cap::Members))?;
+        if let Some(full) = cx.refusal_to_grow(weight::ENTRY_BYTES) {
             return Err(full);
         }
         let role = room.role_of(&author).map_or(role, |has| has.max(role));
-        self.mark_used(&code, times);
-        let event = self.give_role(&code, &author, role, &author, times.without_lead());
+        cx.mark_used(&code, times);
+        let event = cx.give_role(self, &code, &author, role, times.without_lead());
         applied.events.push((code, vec![event]));
         Ok(())
     }
 
     fn new_invitation(&self, target: String, role: &str, edit: &Edit) -> StoredInvitation {
         StoredInvitation {
-            revision: self.playlists.revision,
+            revision: self.revision,
             sender: edit.user.to_string(),
             target,
             role: role.to_owned(),
@@ -189,15 +201,20 @@ impl Shard {
         }
     }
 
-    fn deliver_invitation(&mut self, to: &User, new: StoredInvitation) -> Result<(), Rejection> {
-        let sender = self.check_invitation(to, &new)?;
-        let inbox = self.playlists.inbox(to);
+    fn deliver_invitation(
+        &mut self,
+        cx: &mut dyn Context,
+        to: &User,
+        new: StoredInvitation,
+    ) -> Result<(), Rejection> {
+        let sender = self.check_invitation(cx.view(self), to, &new)?;
+        let inbox = self.inbox(to);
         let mut all = inbox.invitations.clone();
         all.retain(|it| {
             new.sent_unix.saturating_sub(it.sent_unix) < RESEND_AFTER_SECS
                 || !repeats(it, &new)
                     && inbox.dismissed_up_to(&it.id()) == 0
-                    && self.is_invitation_open(to, it, new.sent_unix)
+                    && self.is_invitation_open(cx.view(self), to, it, new.sent_unix)
         });
         if let Some(old) = all.iter_mut().find(|it| repeats(it, &new)) {
             *old = StoredInvitation { revision: old.revision, sent_unix: old.sent_unix, ..new };
@@ -206,30 +223,35 @@ impl Shard {
             if own >= FROM_ONE_SENDER_MAX || all.len() >= INVITATIONS_MAX {
                 let message = format!(
                     "an inbox holds {INVITATIONS_MAX} invitations, and {FROM_ONE_SENDER_MAX} from one person; send {} a link instead",
-                    self.name_of(to)
+                    cx.name_of(to)
                 );
                 return Err(Rejection::other(ErrorCode::Limit, message));
             }
             self.expect_records(1, [])?;
             all.push(new);
         }
-        self.playlists.edit_inbox(to, |inbox| inbox.invitations = all);
-        self.playlists.ensure_inbox(&sender);
+        self.edit_inbox(to, |inbox| inbox.invitations = all);
+        self.ensure_inbox(&sender);
         Ok(())
     }
 
     /// Checks that an invitation is valid, and returns its sender.
-    fn check_invitation(&self, to: &User, it: &StoredInvitation) -> Result<User, Rejection> {
+    fn check_invitation(
+        &self,
+        view: View<'_>,
+        to: &User,
+        it: &StoredInvitation,
+    ) -> Result<User, Rejection> {
         let sender = User::parse(&it.sender).ok_or(Denial::PersonUnknown)?;
-        let inviter = self.invitation_party(&sender)?;
-        let invited = self.invitation_party(to)?;
+        let inviter = invitation_party(view.core, &sender)?;
+        let invited = invitation_party(view.core, to)?;
         if sender == *to {
             return Err(invalid("you can't invite yourself"));
         }
-        self.expect_reachable(to, &sender)?;
+        self.expect_reachable(view.core, to, &sender)?;
         match Offer::of(it)? {
             Offer::Room(code, role) => {
-                let room = self.room(&code).ok_or(Denial::RoomUnknown)?;
+                let room = view.room(&code).ok_or(Denial::RoomUnknown)?;
                 may_invite(Some(inviter), room, role)?;
                 if room.role_of(&invited.author) == Err(Denial::Banned) {
                     return Err(Denial::UnbanFirst.into());
@@ -238,13 +260,13 @@ impl Shard {
             Offer::Editor(id) => {
                 let edit =
                     Edit { id, user: sender.clone(), viewer: Default::default(), now_unix: 0 };
-                if expect_not_smart(self.expect_owner(&edit)?)?.has_member(to) != it.granted {
+                if expect_not_smart(self.expect_owner(view, &edit)?)?.has_member(to) != it.granted {
                     return Err(invalid("they are an editor of this playlist already"));
                 }
             }
             Offer::Follower(id) => {
-                if self.playlist_for(&sender, id)?.visibility == Visibility::Private
-                    || self.playlist_for(to, id).is_err()
+                if self.playlist_for(view, &sender, id)?.visibility == Visibility::Private
+                    || self.playlist_for(view, to, id).is_err()
                 {
                     return Err(invalid("they can't follow this playlist; share it by link first"));
                 }
@@ -252,10 +274,10 @@ impl Shard {
         }
         Ok(sender)
     }
+}
 
-    fn invitation_party(&self, user: &User) -> Result<&Person, Denial> {
-        user.id().and_then(|id| self.people.get(id)).ok_or(Denial::PersonUnknown)
-    }
+fn invitation_party<'a>(core: &'a Core, user: &User) -> Result<&'a Person, Denial> {
+    user.id().and_then(|id| core.people.get(id)).ok_or(Denial::PersonUnknown)
 }
 
 fn repeats(one: &StoredInvitation, other: &StoredInvitation) -> bool {

@@ -2,39 +2,46 @@
 
 use std::collections::BTreeSet;
 
-use super::entries::{Song, expect_batch};
-use super::{Edit, expect_at_most, invalid};
+use super::entries::{self, Song, expect_batch};
+use super::{Context, Edit, Holds, expect_at_most, invalid};
+use crate::answer::Count;
 use crate::command::Rejection;
 use crate::ids::TrackId;
 use crate::library::{ItemId, PlaylistId};
-use crate::playlists::{Entry, MARKS_MAX, Mark, Marked, Playlist, Visibility};
-use crate::shard::Shard;
+use crate::playlists::{Entry, MARKS_MAX, Mark, Marked, Playlist, Playlists, Visibility};
+use crate::shard::features::View;
 use crate::wire::log::v1 as log;
 
-impl Shard {
+impl Playlists {
     /// Answers with how many likes and marks came or went.
-    pub(super) fn set_likes(&mut self, set: &log::SetLikes, edit: &Edit) -> Result<u64, Rejection> {
+    pub(super) fn set_likes(
+        &mut self,
+        cx: &mut dyn Context,
+        set: &log::SetLikes,
+        edit: &Edit,
+    ) -> Result<Count, Rejection> {
         let songs = set.songs.clone().unwrap_or_default();
         expect_batch(songs.items.len().max(songs.tracks.len()) + set.marks.len())?;
         let marks =
             set.marks.iter().map(|id| Mark::parse(id).ok_or_else(|| Rejection::item_unknown(id)));
         let marks = marks.collect::<Result<_, _>>()?;
         if set.undo {
-            Ok(self.unlike(&songs, &marks, edit))
+            Ok(self.unlike(cx, &songs, &marks, edit))
         } else {
-            self.like(&songs, marks, edit)
+            self.like(cx, &songs, marks, edit)
         }
     }
 
     fn like(
         &mut self,
+        cx: &mut dyn Context,
         songs: &log::SongList,
         mut marks: BTreeSet<Mark>,
         edit: &Edit,
-    ) -> Result<u64, Rejection> {
+    ) -> Result<Count, Rejection> {
         let user = &edit.user;
         let mut seen = BTreeSet::new();
-        let mut songs = self.expect_songs(Some(songs), edit)?;
+        let mut songs = entries::expect_songs(cx.view(self), Some(songs), edit)?;
         let items = songs.iter().filter_map(|song| match song {
             Song::Item(id) => Some(id.0),
             Song::Track(_) => None,
@@ -42,25 +49,25 @@ impl Shard {
         let named_items = items.collect::<Vec<_>>();
         let named_marks = marks.clone();
         songs.retain(|song| {
-            seen.insert(*song) && !matches!(*song, Song::Item(id) if self.playlists.likes(user, id))
+            seen.insert(*song) && !matches!(*song, Song::Item(id) if self.likes(user, id))
         });
-        marks.retain(|mark| !self.playlists.has_mark(user, mark));
-        marks.iter().try_for_each(|mark| self.expect_markable(mark, edit))?;
-        let marked = self.playlists.collections.get(user).map_or(0, |own| own.marks.len());
+        marks.retain(|mark| !self.has_mark(user, mark));
+        marks.iter().try_for_each(|mark| self.expect_markable(cx.view(self), mark, edit))?;
+        let marked = self.collections.get(user).map_or(0, |own| own.marks.len());
         expect_at_most(marked + marks.len(), MARKS_MAX, "saved albums and follows")?;
         self.expect_records(songs.len() + marks.len(), [user])?;
 
         if !songs.is_empty() {
             let id = self.likes_with_space(songs.len(), edit)?;
-            let newest = self.playlists.lists[&id].entries.iter().next().map_or(0, |it| it.id);
-            self.insert_songs(id, &songs, newest, edit)?;
+            let newest = self.lists[&id].entries.iter().next().map_or(0, |it| it.id);
+            self.insert_songs(cx, id, &songs, newest, edit)?;
         }
-        let marked = Marked { revision: self.playlists.revision, added_unix: edit.now_unix };
+        let marked = Marked { revision: self.revision, added_unix: edit.now_unix };
         for mark in &marks {
-            self.playlists.mark(user, mark, marked);
+            self.mark(user, mark, marked);
         }
-        self.release_likes(user, &named_items, &named_marks);
-        Ok((songs.len() + marks.len()) as u64)
+        self.release_likes(cx, user, &named_items, &named_marks);
+        Ok(Count::of(songs.len() + marks.len()))
     }
 
     /// The sender's list of likes, which is created if they have none. This must be the last check of a change.
@@ -69,46 +76,52 @@ impl Shard {
         more: usize,
         edit: &Edit,
     ) -> Result<PlaylistId, Rejection> {
-        if let Some(likes) = self.playlists.likes_of(&edit.user) {
+        if let Some(likes) = self.likes_of(&edit.user) {
             return self.expect_space_in(likes, more).map(|()| likes.id);
         }
         let empty = Playlist::empty_likes(edit.id, edit.user.clone(), edit.now_unix);
         self.expect_space_in(&empty, more)?;
         self.expect_unused(edit.id)?;
-        self.playlists.insert(empty);
+        self.insert(empty);
         Ok(edit.id)
     }
 
     /// Needs no access to the songs: they may have been deleted or restricted since.
-    fn unlike(&mut self, songs: &log::SongList, marks: &BTreeSet<Mark>, edit: &Edit) -> u64 {
-        let items = songs
-            .items
-            .iter()
-            .map(|id| self.library.item(ItemId(*id)).map_or(*id, |item| item.id.0));
+    fn unlike(
+        &mut self,
+        cx: &mut dyn Holds,
+        songs: &log::SongList,
+        marks: &BTreeSet<Mark>,
+        edit: &Edit,
+    ) -> Count {
+        let items =
+            songs.items.iter().map(|id| cx.library.item(ItemId(*id)).map_or(*id, |item| item.id.0));
         let tracks = songs.tracks.iter().filter_map(|track| TrackId::from_wire(track).ok());
-        let copied = tracks.flat_map(|track| self.library.items_of(track)).map(|item| item.id.0);
+        let copied = tracks.flat_map(|track| cx.library.items_of(track)).map(|item| item.id.0);
         let entries: Vec<u32> = items.chain(copied).collect();
-        self.release_likes(&edit.user, &entries, marks);
-        let likes = self
-            .playlists
-            .likes_of(&edit.user)
-            .filter(|_| !entries.is_empty())
-            .map(|likes| likes.id);
-        let unliked = likes.map_or(0, |id| self.take_entries(id, &entries, edit.now_unix));
-        unliked + marks.iter().filter(|mark| self.playlists.unmark(&edit.user, mark)).count() as u64
+        self.release_likes(cx, &edit.user, &entries, marks);
+        let likes = self.likes_of(&edit.user).filter(|_| !entries.is_empty()).map(|likes| likes.id);
+        let unliked = likes.map_or(0, |id| self.take_entries(cx, id, &entries, edit.now_unix));
+        let unmarked = marks.iter().filter(|mark| self.unmark(&edit.user, mark)).count();
+        Count::of(unliked + unmarked)
     }
 
-    pub(super) fn expect_markable(&self, mark: &Mark, edit: &Edit) -> Result<(), Rejection> {
+    pub(super) fn expect_markable(
+        &self,
+        view: View<'_>,
+        mark: &Mark,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
         match mark {
             Mark::Group(group)
-                if self.library.items_in(*group).any(|item| edit.viewer.sees(item)) =>
+                if view.library.items_in(*group).any(|item| edit.viewer.sees(item)) =>
             {
                 Ok(())
             }
             Mark::Group(group) => Err(Rejection::item_unknown(group)),
             Mark::Person(user) if *user == edit.user => Err(invalid("you can't follow yourself")),
-            Mark::Person(user) => self.expect_reachable(user, &edit.user),
-            Mark::Playlist(id) => match self.playlist_for(&edit.user, *id)?.visibility {
+            Mark::Person(user) => self.expect_reachable(view.core, user, &edit.user),
+            Mark::Playlist(id) => match self.playlist_for(view, &edit.user, *id)?.visibility {
                 Visibility::Private => Err(invalid(
                     "a private playlist has no followers, and you have this one already",
                 )),
@@ -118,22 +131,21 @@ impl Shard {
     }
 
     /// Two items turned out to be one song. Likes and ratings are found by item, so they move to the one that stays.
-    pub(in crate::shard) fn merge_likes(&mut self, keep: ItemId, drop: ItemId) {
+    pub(in crate::shard) fn merge_likes(&mut self, cx: &mut dyn Holds, keep: ItemId, drop: ItemId) {
         self.merge_ratings(keep, drop);
-        if !self.library.is_held(drop) {
+        if !cx.library.is_held(drop) {
             return;
         }
-        self.playlists.revision += 1;
-        for list in self.playlists.clone().iter().filter(|list| list.is_likes) {
+        self.revision += 1;
+        for list in self.clone().iter().filter(|list| list.is_likes) {
             let Some(entry) = list.entries.starting_with(drop.0).next() else { continue };
             if !list.entries.contains(keep.0) {
-                self.playlists
-                    .list_mut(list.id)
+                self.list_mut(list.id)
                     .entries
                     .insert(Entry { id: keep.0, item: keep, ..*entry }, drop.0);
-                self.count_entry(list.id, &list.owner, keep);
+                self.count_entry(cx, list.id, &list.owner, keep);
             }
-            self.take_entries(list.id, &[drop.0], list.changed_unix);
+            self.take_entries(cx, list.id, &[drop.0], list.changed_unix);
         }
     }
 }

@@ -2,12 +2,13 @@
 
 use super::entries::{Song, expect_batch};
 use super::settings::described;
-use super::{Edit, expect_at_most};
+use super::{Context, Edit, Holds, expect_at_most};
+use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::library::{ItemId, PlaylistId, SourceId};
-use crate::playlists::{ENTRIES_MAX, PLAYLISTS_MAX, Playlist, User, Visibility};
-use crate::shard::Shard;
+use crate::playlists::{ENTRIES_MAX, PLAYLISTS_MAX, Playlist, Playlists, Visibility};
+use crate::shard::features::View;
 use crate::wire::log::v1 as log;
 
 /// The owner that mirrors are shown with. Somebody who takes this name gains no right.
@@ -15,20 +16,21 @@ pub(super) fn owner() -> User {
     User::Unverified("Subsonic".into())
 }
 
-impl Shard {
+impl Playlists {
     pub(super) fn mirror_playlist(
         &mut self,
+        cx: &mut dyn Context,
         mirror: &log::MirrorPlaylist,
         edit: &Edit,
     ) -> Result<(), Rejection> {
         let source = SourceId(mirror.source);
-        self.library.source(source).ok_or(Malformed::Missing("the source"))?;
-        let list = match self.playlists.lists.get(&edit.id) {
+        cx.library.source(source).ok_or(Malformed::Missing("the source"))?;
+        let list = match self.lists.get(&edit.id) {
             Some(list) if list.source == Some(source) => Playlist::clone(list),
             _ => self.new_mirror(source, edit)?,
         };
         let Some(settings) = &mirror.settings else {
-            self.drop_playlist(edit.id);
+            self.drop_playlist(cx, edit.id);
             return Ok(());
         };
         let list = described(list, settings)?;
@@ -39,34 +41,34 @@ impl Shard {
         expect_at_most(keep + more, ENTRIES_MAX, "songs in a playlist")?;
         expect_at_most(more, (u32::MAX - list.last_entry) as usize, "entry numbers left")?;
         self.expect_records(more.saturating_sub(stale.len()), None::<&User>)?;
-        let items = mirror.items.iter().filter_map(|id| self.library.item(ItemId(*id)));
+        let items = mirror.items.iter().filter_map(|id| cx.library.item(ItemId(*id)));
         let songs: Vec<_> = items.map(|item| Song::Item(item.id)).collect();
 
-        self.playlists.insert(list);
-        self.take_entries(edit.id, &stale, edit.now_unix);
-        self.insert_songs(edit.id, &songs, 0, edit)
+        self.insert(list);
+        self.take_entries(cx, edit.id, &stale, edit.now_unix);
+        self.insert_songs(cx, edit.id, &songs, 0, edit)
     }
 
     fn new_mirror(&self, source: SourceId, edit: &Edit) -> Result<Playlist, Rejection> {
         self.expect_unused(edit.id)?;
-        expect_at_most(self.playlists.lists.len() + 1, PLAYLISTS_MAX, "playlists in the cluster")?;
+        expect_at_most(self.lists.len() + 1, PLAYLISTS_MAX, "playlists in the cluster")?;
         let list = Playlist::new(edit.id, owner(), edit.now_unix);
         Ok(Playlist { source: Some(source), visibility: Visibility::Public, ..list })
     }
 
-    pub(in crate::shard) fn drop_mirrors(&mut self, source: SourceId) {
-        for list in self.playlists.clone().iter().filter(|list| list.source == Some(source)) {
-            self.playlists.revision += 1;
-            self.drop_playlist(list.id);
+    pub(in crate::shard) fn drop_mirrors(&mut self, cx: &mut dyn Holds, source: SourceId) {
+        for list in self.clone().iter().filter(|list| list.source == Some(source)) {
+            self.revision += 1;
+            self.drop_playlist(cx, list.id);
         }
     }
 
     pub(super) fn is_mirror(&self, id: PlaylistId) -> bool {
-        self.playlists.lists.get(&id).is_some_and(|list| list.source.is_some())
+        self.lists.get(&id).is_some_and(|list| list.source.is_some())
     }
+}
 
-    /// A mirror is restricted together with its source.
-    pub(super) fn sees_origin(&self, user: &User, list: &Playlist) -> bool {
-        list.source.is_none() || self.viewer(user.id(), false, None).sees_source(list.source)
-    }
+/// A mirror is restricted together with its source.
+pub(super) fn sees_origin(view: View<'_>, user: &User, list: &Playlist) -> bool {
+    list.source.is_none() || view.viewer(user.id(), false, None).sees_source(list.source)
 }

@@ -4,16 +4,17 @@ use std::sync::Arc;
 
 use super::entries::expect_batch;
 use super::invalid;
+use crate::author::User;
 use crate::command::Rejection;
 use crate::limits::USER_NAME_BYTES_MAX;
-use crate::playlists::User;
-use crate::shard::Shard;
+use crate::playlists::Playlists;
 use crate::wire::v1::SavedPlayQueue;
 
-impl Shard {
+impl Playlists {
     /// A person's saved queue. It gives no access to its songs, and does not keep them.
+    #[doc(hidden)]
     pub fn play_queue_of(&self, user: &User) -> Option<&SavedPlayQueue> {
-        self.playlists.play_queues.get(user).map(AsRef::as_ref)
+        self.play_queues.get(user).map(AsRef::as_ref)
     }
 
     pub(super) fn save_play_queue(
@@ -30,7 +31,7 @@ impl Shard {
         }
         let saved = self.play_queue_of(user).map_or(0, |saved| saved.items.len());
         self.expect_records(queue.items.len().saturating_sub(saved), [user])?;
-        self.playlists.put_play_queue(user, Arc::new(queue.clone()));
+        self.put_play_queue(user, Arc::new(queue.clone()));
         Ok(())
     }
 }

@@ -1,27 +1,35 @@
 //! Rating songs, albums and artists. A rating gives no access to its song, and does not keep it.
 
-use super::{Edit, expect_at_most, invalid};
+use super::{Context, Edit, expect_at_most, invalid};
+use crate::author::User;
 use crate::command::Rejection;
 use crate::library::ItemId;
-use crate::playlists::{Mark, RATINGS_MAX, Ratings, STARS_MAX, Subject, User};
-use crate::shard::Shard;
+use crate::playlists::{Mark, Playlists, RATINGS_MAX, Ratings, STARS_MAX, Subject};
+use crate::shard::Core;
+use crate::shard::features::View;
 use crate::wire::log::v1 as log;
 
-impl Shard {
+impl Playlists {
     /// A person's ratings and import, by current ids. It looks at each album and artist among them.
-    pub fn ratings_of(&self, user: &User) -> Ratings {
-        let mut ratings = self.playlists.stored_ratings(user);
-        ratings.follow_renames(&self.library);
+    #[doc(hidden)]
+    pub fn ratings_of(&self, core: &Core, user: &User) -> Ratings {
+        let mut ratings = self.stored_ratings(user);
+        ratings.follow_renames(&core.library);
         ratings
     }
 
-    pub(super) fn rate(&mut self, set: &log::SetRating, edit: &Edit) -> Result<(), Rejection> {
+    pub(super) fn rate(
+        &mut self,
+        cx: &mut dyn Context,
+        set: &log::SetRating,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
         expect_stars(set.rating)?;
-        let subject = parse_subject(&set.id)?.current(&self.library);
-        let mut ratings = self.ratings_for_change(&edit.user, [subject]);
+        let subject = parse_subject(&set.id)?.current(&cx.library);
+        let mut ratings = self.ratings_for_change(cx, &edit.user, [subject]);
         // What has been deleted or restricted since can still lose its rating.
         if set.rating != 0 || !ratings.has(subject) {
-            self.expect_seen(subject, edit)?;
+            self.expect_seen(cx.view(self), subject, edit)?;
         }
         if set.rating == 0 && ratings.imported(subject).is_none() {
             ratings.own.remove(&subject);
@@ -30,26 +38,32 @@ impl Shard {
         }
         expect_at_most(ratings.own.len(), RATINGS_MAX, "ratings")?;
         self.expect_space_for_ratings(&edit.user, &ratings, 0)?;
-        self.playlists.put_ratings(&edit.user, ratings);
+        self.put_ratings(&edit.user, ratings);
         Ok(())
     }
 
     /// Follows renames only if the change names an album or an artist, so that one of songs stays cheap.
     pub(super) fn ratings_for_change(
         &self,
+        core: &Core,
         user: &User,
         subjects: impl IntoIterator<Item = Subject>,
     ) -> Ratings {
         match subjects.into_iter().any(|it| matches!(it, Subject::Group(_))) {
-            true => self.ratings_of(user),
-            false => self.playlists.stored_ratings(user),
+            true => self.ratings_of(core, user),
+            false => self.stored_ratings(user),
         }
     }
 
-    pub(super) fn expect_seen(&self, subject: Subject, edit: &Edit) -> Result<(), Rejection> {
+    pub(super) fn expect_seen(
+        &self,
+        view: View<'_>,
+        subject: Subject,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
         match subject {
-            Subject::Song(id) => self.item_for(&edit.viewer, id).map(drop),
-            Subject::Group(group) => self.expect_markable(&Mark::Group(group), edit),
+            Subject::Song(id) => view.item_for(&edit.viewer, id).map(drop),
+            Subject::Group(group) => self.expect_markable(view, &Mark::Group(group), edit),
         }
     }
 
@@ -59,7 +73,7 @@ impl Shard {
         ratings: &Ratings,
         new_likes: usize,
     ) -> Result<(), Rejection> {
-        let more = ratings.records().saturating_sub(self.playlists.stored_ratings(user).records());
+        let more = ratings.records().saturating_sub(self.stored_ratings(user).records());
         self.expect_records(more + new_likes, [user])
     }
 
@@ -67,19 +81,19 @@ impl Shard {
     pub(super) fn merge_ratings(&mut self, keep: ItemId, drop: ItemId) {
         let kept = Subject::Song(keep);
         let dropped = Subject::Song(drop);
-        for (user, own) in &self.playlists.collections.clone() {
+        for (user, own) in &self.collections.clone() {
             if !own.ratings.has(dropped) && !own.ratings.has(kept) {
                 continue;
             }
             let mut ratings = own.ratings.clone();
             ratings.merge(kept, dropped);
             let is_own_like =
-                |id| self.playlists.likes(user, id) && !own.ratings.owns_like(Subject::Song(id));
+                |id| self.likes(user, id) && !own.ratings.owns_like(Subject::Song(id));
             if is_own_like(keep) || is_own_like(drop) {
                 ratings.release_like(kept);
             }
-            self.playlists.revision += 1;
-            self.playlists.put_ratings(user, ratings);
+            self.revision += 1;
+            self.put_ratings(user, ratings);
         }
     }
 }

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::smart::expect_not_smart;
-use super::{Edit, expect_at_most, invalid};
+use super::{Context, Edit, Holds, entries, expect_at_most, invalid};
+use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
@@ -13,32 +14,33 @@ use crate::library::PlaylistId;
 use crate::people::Kind;
 use crate::playlists::{
     DESCRIPTION_BYTES_MAX, EDITORS_MAX, Mark, NAME_BYTES_MAX, OWN_PLAYLISTS_MAX, PLAYLISTS_MAX,
-    Playlist, User, Visibility,
+    Playlist, Playlists, Visibility,
 };
-use crate::shard::Shard;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
-impl Shard {
+impl Playlists {
     pub(super) fn create_playlist(
         &mut self,
+        cx: &mut dyn Context,
         create: &log::CreatePlaylist,
         edit: &Edit,
     ) -> Result<(), Rejection> {
         let settings = create.settings.as_ref().ok_or(Malformed::Missing("the name"))?;
         let list = described(Playlist::new(edit.id, edit.user.clone(), edit.now_unix), settings)?;
-        let owned = self.playlists.collections.get(&edit.user).map_or(0, |own| own.owned.len());
+        let owned = self.collections.get(&edit.user).map_or(0, |own| own.owned.len());
         expect_at_most(owned + 1, OWN_PLAYLISTS_MAX, "playlists of one person")?;
-        expect_at_most(self.playlists.lists.len() + 1, PLAYLISTS_MAX, "playlists in the cluster")?;
+        expect_at_most(self.lists.len() + 1, PLAYLISTS_MAX, "playlists in the cluster")?;
         self.expect_unused(edit.id)?;
-        let songs = self.expect_songs(create.songs.as_ref(), edit)?;
+        let songs = entries::expect_songs(cx.view(self), create.songs.as_ref(), edit)?;
         self.expect_space_in(&list, songs.len())?;
-        self.playlists.insert(list);
-        self.insert_songs(edit.id, &songs, 0, edit)
+        self.insert(list);
+        self.insert_songs(cx, edit.id, &songs, 0, edit)
     }
 
     pub(super) fn configure_playlist(
         &mut self,
+        cx: &mut dyn Context,
         settings: &log::PlaylistSettings,
         edit: &Edit,
     ) -> Result<(), Rejection> {
@@ -46,15 +48,18 @@ impl Shard {
             remove_editors: vec![edit.user.to_string()],
             ..Default::default()
         };
-        let list =
-            if *settings == leaving { self.expect_editor(edit)? } else { self.expect_owner(edit)? };
+        let list = if *settings == leaving {
+            self.expect_editor(cx.view(self), edit)?
+        } else {
+            self.expect_owner(cx.view(self), edit)?
+        };
         let mut added = people(&settings.add_editors)?;
         let removed = people(&settings.remove_editors)?;
         added.retain(|user| !list.has_member(user));
         if !added.is_empty() {
             expect_not_smart(list)?;
         }
-        added.iter().try_for_each(|user| self.expect_reachable(user, &edit.user))?;
+        added.iter().try_for_each(|user| self.expect_reachable(cx, user, &edit.user))?;
         expect_at_most(
             list.editors.difference(&removed).count() + added.len(),
             EDITORS_MAX,
@@ -65,51 +70,53 @@ impl Shard {
         let list = described(list.clone(), settings)?;
 
         if list.visibility == Visibility::Private {
-            self.playlists.drop_followers(&Mark::Playlist(edit.id));
+            self.drop_followers(&Mark::Playlist(edit.id));
         }
-        let revision = self.playlists.revision;
+        let revision = self.revision;
         let changed_unix = edit.now_unix;
-        self.playlists.lists.insert(edit.id, Playlist { revision, changed_unix, ..list }.into());
-        added.iter().for_each(|user| self.playlists.add_editor(edit.id, user));
-        removed.iter().for_each(|user| self.playlists.remove_editor(edit.id, user));
-        added.iter().for_each(|user| self.announce_editor(user, edit));
+        self.lists.insert(edit.id, Playlist { revision, changed_unix, ..list }.into());
+        added.iter().for_each(|user| self.add_editor(edit.id, user));
+        removed.iter().for_each(|user| self.remove_editor(edit.id, user));
+        added.iter().for_each(|user| self.announce_editor(cx, user, edit));
         removed.iter().for_each(|user| self.end_editor_invitation(user, edit.id));
         if is_renamed {
-            self.record_edit(edit, |run| run.renamed = true);
+            self.record_edit(cx, edit, |run| run.renamed = true);
         }
         Ok(())
     }
 
     pub(super) fn delete_playlist(
         &mut self,
+        cx: &mut dyn Context,
         edit: &Edit,
         aged: SharedTime,
     ) -> Result<(), Rejection> {
-        let is_shared = self.expect_editable(edit)?.visibility != Visibility::Private;
-        let sender = edit.user.id().and_then(|id| self.people.get(id));
+        let is_shared =
+            self.expect_editable(cx.view(self), edit)?.visibility != Visibility::Private;
+        let sender = edit.user.id().and_then(|id| cx.people.get(id));
         if !(is_shared && sender.is_some_and(|it| it.kind == Kind::Operator)) {
-            self.expect_owner(edit)?;
+            self.expect_owner(cx.view(self), edit)?;
         }
-        self.copy_to_trash(edit, aged);
-        self.drop_playlist(edit.id);
+        self.copy_to_trash(cx, edit, aged);
+        self.drop_playlist(cx, edit.id);
         Ok(())
     }
 
-    pub(super) fn drop_playlist(&mut self, id: PlaylistId) {
-        let Some(list) = self.playlists.lists.get(&id).cloned() else { return };
-        list.entries.iter().for_each(|entry| self.discount_entry(id, &list.owner, entry.item));
-        list.editors.iter().for_each(|editor| self.playlists.remove_editor(id, editor));
-        self.playlists.drop_followers(&Mark::Playlist(id));
+    pub(super) fn drop_playlist(&mut self, cx: &mut dyn Holds, id: PlaylistId) {
+        let Some(list) = self.lists.get(&id).cloned() else { return };
+        list.entries.iter().for_each(|entry| self.discount_entry(cx, id, &list.owner, entry.item));
+        list.editors.iter().for_each(|editor| self.remove_editor(id, editor));
+        self.drop_followers(&Mark::Playlist(id));
         if list.source.is_none() {
-            self.playlists.collection_mut(&list.owner).owned.remove(&id);
+            self.collection_mut(&list.owner).owned.remove(&id);
         }
-        self.playlists.lists.remove(&id);
-        self.playlists.put_edit_runs(id, Vec::new());
+        self.lists.remove(&id);
+        self.put_edit_runs(id, Vec::new());
     }
 
     /// Refuses an id that is taken. A retry gets another random id.
     pub(super) fn expect_unused(&self, id: PlaylistId) -> Result<(), Rejection> {
-        if id.0 == 0 || self.playlists.lists.contains_key(&id) {
+        if id.0 == 0 || self.lists.contains_key(&id) {
             return Err(Rejection::other(
                 ErrorCode::Unavailable,
                 "the new playlist's id is taken; try again",

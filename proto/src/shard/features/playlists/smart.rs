@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use prost::Message;
 
-use super::{Edit, expect_at_most, invalid};
+use super::{Context, Edit, expect_at_most, invalid};
+use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
-use crate::playlists::{Playlist, User};
-use crate::shard::Shard;
+use crate::playlists::{Playlist, Playlists};
 use crate::wire::log::v1 as log;
 
 /// The encoded rules of one playlist. 200 rules on artists fit.
@@ -19,9 +19,10 @@ pub(super) const OWN_SMART_MAX: usize = 100;
 /// Bounds the rules in the state to 80 MiB.
 pub(super) const SMART_MAX: usize = 10_000;
 
-impl Shard {
+impl Playlists {
     pub(super) fn save_smart_playlist(
         &mut self,
+        cx: &mut dyn Context,
         save: &log::SaveSmartPlaylist,
         edit: &Edit,
     ) -> Result<(), Rejection> {
@@ -36,20 +37,20 @@ impl Shard {
         if save.is_new {
             self.expect_space_for_rules(&edit.user)?;
             let create = log::CreatePlaylist { settings: Some(settings), songs: None };
-            self.create_playlist(&create, edit)?;
-        } else if self.expect_owner(edit)?.rules.is_some() {
-            self.configure_playlist(&settings, edit)?;
+            self.create_playlist(cx, &create, edit)?;
+        } else if self.expect_owner(cx.view(self), edit)?.rules.is_some() {
+            self.configure_playlist(cx, &settings, edit)?;
         } else {
             return Err(invalid(
                 "this playlist has its own songs and no rules; make a new smart playlist",
             ));
         }
-        self.playlists.list_mut(edit.id).rules = Some(Arc::new(rules.clone()));
+        self.list_mut(edit.id).rules = Some(Arc::new(rules.clone()));
         Ok(())
     }
 
     pub(super) fn smart_playlists(&self) -> impl Iterator<Item = &Arc<Playlist>> {
-        self.playlists.iter().filter(|list| list.rules.is_some())
+        self.iter().filter(|list| list.rules.is_some())
     }
 
     fn expect_space_for_rules(&self, owner: &User) -> Result<(), Rejection> {

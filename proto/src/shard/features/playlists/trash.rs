@@ -5,17 +5,17 @@
 
 use std::sync::Arc;
 
-use super::Edit;
 use super::smart::{OWN_SMART_MAX, SMART_MAX};
+use super::{Edit, Holds};
+use crate::author::User;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::level::FeatureLevel;
 use crate::library::PlaylistId;
 use crate::playlists::trash::{Deleted, KEEP_DAYS, Usage};
 use crate::playlists::{
-    OWN_ENTRIES_MAX, OWN_PLAYLISTS_MAX, PLAYLISTS_MAX, Playlist, RECORDS_MAX, User, Visibility,
+    OWN_ENTRIES_MAX, OWN_PLAYLISTS_MAX, PLAYLISTS_MAX, Playlist, Playlists, RECORDS_MAX, Visibility,
 };
-use crate::shard::Shard;
 use crate::time::SharedTime;
 
 const OWN_LIMITS: Usage =
@@ -23,7 +23,7 @@ const OWN_LIMITS: Usage =
 const CLUSTER_LIMITS: Usage =
     Usage { playlists: PLAYLISTS_MAX, smart: SMART_MAX, entries: RECORDS_MAX };
 
-impl Shard {
+impl Playlists {
     /// A deleted playlist, which only its owner may read, restore and erase.
     #[doc(hidden)]
     pub fn deleted_playlist_for(
@@ -31,7 +31,7 @@ impl Shard {
         user: &User,
         id: PlaylistId,
     ) -> Result<&Arc<Playlist>, Rejection> {
-        let mut own = self.playlists.trash.of(user).map(|deleted| &deleted.list);
+        let mut own = self.trash.of(user).map(|deleted| &deleted.list);
         own.find(|list| list.id == id).ok_or_else(|| {
             let message = format!(
                 "{id} is not among the playlists of yours that were deleted in the last {KEEP_DAYS} days; `jam playlist deleted` lists them"
@@ -41,62 +41,70 @@ impl Shard {
     }
 
     /// Keeps a copy of a playlist that the caller is about to drop.
-    pub(super) fn copy_to_trash(&mut self, edit: &Edit, aged: SharedTime) {
-        if self.level < FeatureLevel::TRASH {
+    pub(super) fn copy_to_trash(&mut self, cx: &mut dyn Holds, edit: &Edit, aged: SharedTime) {
+        if cx.level < FeatureLevel::TRASH {
             return;
         }
-        let Some(list) = self.playlists.lists.get(&edit.id) else { return };
+        let Some(list) = self.lists.get(&edit.id) else { return };
         let list = Arc::new(Playlist {
             visibility: Visibility::Private,
             editors: Arc::default(),
-            revision: self.playlists.revision,
+            revision: self.revision,
             changed_unix: edit.now_unix,
             ..Playlist::clone(list)
         });
 
-        self.hold_songs_of(&list);
-        self.playlists.trash.insert(Deleted { list, since: aged });
+        hold_songs_of(cx, &list);
+        self.trash.insert(Deleted { list, since: aged });
     }
 
-    pub(super) fn restore_playlist(&mut self, edit: &Edit) -> Result<(), Rejection> {
+    pub(super) fn restore_playlist(
+        &mut self,
+        cx: &mut dyn Holds,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
         let deleted = self.deleted_playlist_for(&edit.user, edit.id)?.clone();
         self.expect_unused(edit.id)?;
 
         self.end_invitations_to(edit.id);
-        self.playlists.insert(Playlist::clone(&deleted));
+        self.insert(Playlist::clone(&deleted));
         for entry in deleted.entries.iter() {
-            self.count_entry(edit.id, &deleted.owner, entry.item);
+            self.count_entry(cx, edit.id, &deleted.owner, entry.item);
         }
-        self.remove_from_trash(&deleted);
-        self.playlists.list_mut(edit.id).changed_unix = edit.now_unix;
+        self.remove_from_trash(cx, &deleted);
+        self.list_mut(edit.id).changed_unix = edit.now_unix;
         Ok(())
     }
 
-    pub(super) fn erase_playlist(&mut self, edit: &Edit) -> Result<(), Rejection> {
+    pub(super) fn erase_playlist(
+        &mut self,
+        cx: &mut dyn Holds,
+        edit: &Edit,
+    ) -> Result<(), Rejection> {
         let deleted = self.deleted_playlist_for(&edit.user, edit.id)?.clone();
-        self.remove_from_trash(&deleted);
-        self.playlists.trash.erasures = self.playlists.trash.erasures.saturating_add(1);
+        self.remove_from_trash(cx, &deleted);
+        self.trash.erasures = self.trash.erasures.saturating_add(1);
         Ok(())
     }
 
     /// Runs before each log entry. An idle leader commits one every hour.
-    pub(in crate::shard) fn expire_trash(&mut self, aged: SharedTime) {
-        if self.playlists.trash.all.lists.is_empty() {
+    pub(in crate::shard) fn expire_trash(&mut self, cx: &mut dyn Holds, aged: SharedTime) {
+        if self.trash.all.lists.is_empty() {
             return;
         }
-        let oldest_first = self.playlists.trash.all.lists.values();
+        let oldest_first = self.trash.all.lists.values();
         let expired = oldest_first.take_while(|deleted| deleted.expires_at() <= aged);
         let expired: Vec<_> = expired.map(|deleted| deleted.list.clone()).collect();
-        expired.iter().for_each(|list| self.remove_from_trash(list));
+        expired.iter().for_each(|list| self.remove_from_trash(cx, list));
     }
 
     /// Erases what a change has left no space for.
-    pub(super) fn trim_trash(&mut self, edit: &Edit, adds_rules: bool) {
-        if self.playlists.trash.all.lists.is_empty() {
+    pub(super) fn trim_trash(&mut self, cx: &mut dyn Holds, edit: &Edit, adds_rules: bool) {
+        if self.trash.all.lists.is_empty() {
             return;
         }
         // An editor uses the space of the playlist's owner.
-        let edited = self.playlists.lists.get(&edit.id);
+        let edited = self.lists.get(&edit.id);
         let owner = edited.map_or(&edit.user, |list| &list.owner).clone();
         // Counting them looks at every playlist, so it is done only if there may be more of them.
         let smart_owners: Vec<User> = if adds_rules {
@@ -105,43 +113,40 @@ impl Shard {
             Vec::new()
         };
 
-        let own = self.playlists.collections.get(&owner);
+        let own = self.collections.get(&owner);
         let used = Usage {
             playlists: own.map_or(0, |own| own.owned.len()),
             smart: smart_owners.iter().filter(|it| **it == owner).count(),
             entries: own.map_or(0, |own| own.entries),
         };
-        let bin = self.playlists.trash.by_owner.get(&owner);
+        let bin = self.trash.by_owner.get(&owner);
         let overflow = bin.map(|bin| bin.overflow(OWN_LIMITS.minus(used))).unwrap_or_default();
-        overflow.iter().for_each(|list| self.remove_from_trash(list));
+        overflow.iter().for_each(|list| self.remove_from_trash(cx, list));
 
-        let used = Usage {
-            playlists: self.playlists.lists.len(),
-            smart: smart_owners.len(),
-            entries: self.playlists.records,
-        };
-        let overflow = self.playlists.trash.all.overflow(CLUSTER_LIMITS.minus(used));
-        overflow.iter().for_each(|list| self.remove_from_trash(list));
+        let used =
+            Usage { playlists: self.lists.len(), smart: smart_owners.len(), entries: self.records };
+        let overflow = self.trash.all.overflow(CLUSTER_LIMITS.minus(used));
+        overflow.iter().for_each(|list| self.remove_from_trash(cx, list));
     }
 
     /// Erases a person's deleted playlists, and their name in those of others.
-    pub(super) fn forget_in_trash(&mut self, user: &User) {
-        let own: Vec<_> = self.playlists.trash.of(user).map(|it| it.list.clone()).collect();
-        own.iter().for_each(|list| self.remove_from_trash(list));
-        self.playlists.trash.forget_contributor(user);
+    pub(super) fn forget_in_trash(&mut self, cx: &mut dyn Holds, user: &User) {
+        let own: Vec<_> = self.trash.of(user).map(|it| it.list.clone()).collect();
+        own.iter().for_each(|list| self.remove_from_trash(cx, list));
+        self.trash.forget_contributor(user);
     }
 
-    /// Keeps the uploads and the catalog entries that a deleted playlist needs to return whole.
-    pub(super) fn hold_songs_of(&mut self, list: &Playlist) {
-        list.entries.iter().for_each(|entry| self.hold_item(entry.item, list.owner.id()));
-    }
-
-    fn remove_from_trash(&mut self, list: &Playlist) {
-        list.entries.iter().for_each(|entry| self.release_item(entry.item, list.owner.id()));
-        self.playlists.trash.remove(list);
+    fn remove_from_trash(&mut self, cx: &mut dyn Holds, list: &Playlist) {
+        list.entries.iter().for_each(|entry| cx.release_item(entry.item, list.owner.id()));
+        self.trash.remove(list);
 
         // The owner's revision rises, so that an export that is under way starts again.
-        self.playlists.revision += 1;
-        self.playlists.collection_mut(&list.owner);
+        self.revision += 1;
+        self.collection_mut(&list.owner);
     }
+}
+
+/// Keeps the uploads and the catalog entries that a deleted playlist needs to return whole.
+pub(super) fn hold_songs_of(cx: &mut dyn Holds, list: &Playlist) {
+    list.entries.iter().for_each(|entry| cx.hold_item(entry.item, list.owner.id()));
 }

@@ -1,13 +1,14 @@
 //! Stores what nodes have computed for recommendations: mixes and audio features.
 
+use super::Context;
+use crate::author::User;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::ids::{TrackId, check_user_name};
 use crate::library::radio::{MIX_SONGS_MAX, Radio};
-use crate::library::{ItemId, ItemState, Library, Member, Viewer};
-use crate::playlists::User;
-use crate::shard::Shard;
-use crate::shard::answers::{Answer, Sender};
+use crate::library::{ItemId, ItemState, Member, Viewer};
+use crate::shard::answers::Sender;
+use crate::shard::features::View;
 use crate::wire::log::v1 as log;
 
 const KINDS: [&str; 3] = ["daily", "weekly", "new"];
@@ -15,11 +16,11 @@ const MIXES_OF_A_KIND_MAX: usize = 6;
 
 impl Radio {
     /// If two nodes make the mixes of a period at once, the first wins, and both answer with those.
-    pub(super) fn store_mixes(
+    pub(in crate::shard) fn store_mixes(
         &mut self,
         store: &log::StoreMixes,
         sender: &Sender,
-    ) -> Result<Answer, Rejection> {
+    ) -> Result<(), Rejection> {
         check_user_name(&sender.author).map_err(Malformed::from)?;
         let set = store.set.as_ref().ok_or(Malformed::Missing("the mixes"))?;
         if !KINDS.contains(&set.kind.as_str())
@@ -34,29 +35,32 @@ impl Radio {
             sets.retain(|old| old.kind != set.kind);
             sets.push(set.clone());
         }
-        Ok(Answer::default())
+        Ok(())
     }
-}
 
-impl Shard {
     /// The songs of one of a viewer's mixes that they can still play.
-    pub(in crate::shard) fn mix_members(&self, viewer: &Viewer, id: u64) -> Vec<Member<'_>> {
-        let ids = self.library.radio.mix(viewer, id).into_iter().flat_map(|mix| &mix.items);
-        ids.filter_map(|id| self.item_for(viewer, ItemId(*id)).ok())
-            .filter(|item| self.state_of(item) != ItemState::Missing)
+    pub(in crate::shard) fn mix_members<'a>(
+        &self,
+        view: View<'a>,
+        viewer: &Viewer,
+        id: u64,
+    ) -> Vec<Member<'a>> {
+        let ids = self.mix(viewer, id).into_iter().flat_map(|mix| &mix.items);
+        ids.filter_map(|id| view.item_for(viewer, ItemId(*id)).ok())
+            .filter(|item| view.state_of(item) != ItemState::Missing)
             .map(|item| Member { key: item.id.0.into(), item })
             .collect()
     }
 }
 
 /// Features belong to items, so they outlast the copy.
-pub(super) fn set_audio_features(
-    library: &mut Library,
+pub(in crate::shard) fn set_audio_features(
+    cx: &mut dyn Context,
     set: &log::SetFeatures,
-) -> Result<Answer, Rejection> {
+) -> Result<(), Rejection> {
     let track = TrackId::from_wire(&set.track).map_err(Malformed::from)?;
-    for id in library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
-        library.radio.features.insert(id, set.features);
+    for id in cx.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
+        cx.radio_mut().features.insert(id, set.features);
     }
-    Ok(Answer::default())
+    Ok(())
 }

@@ -1,14 +1,14 @@
 //! The times of a personal room are its owner's alarms. If that room becomes a jam or is closed,
 //! they pass to a new personal room.
 
-use super::Schedules;
+use super::{Context, Schedules};
 use crate::author::{Author, User};
 use crate::command::{Command, RoomCommand};
 use crate::event::EventKind;
 use crate::ids::RoomCode;
 use crate::level::FeatureLevel;
 use crate::rules::{Setting, Switch};
-use crate::shard::{Applied, Shard, Times};
+use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1::{StoredSchedule, StoredTime};
 
 /// The alarms of a personal room that a command is about to end.
@@ -18,27 +18,30 @@ pub(in crate::shard) struct Alarms {
     schedule: StoredSchedule,
 }
 
-impl Shard {
+impl Schedules {
     /// Whether a room's times would outlast it.
-    #[doc(hidden)]
-    pub fn keeps_times(&self, code: &RoomCode) -> bool {
-        let is_creators = |it: &Author| self.may_schedule(code, it).is_ok();
-        self.level >= FeatureLevel::ALARMS
-            && self.is_personal(code)
-            && is_creators(self.rooms[code].created_by())
+    pub fn keeps_times(&self, core: &Core, code: &RoomCode) -> bool {
+        let is_creators = |it: &Author| self.may_schedule(core, code, it).is_ok();
+        core.level >= FeatureLevel::ALARMS
+            && core.is_personal(code)
+            && is_creators(core.rooms[code].created_by())
     }
 
     /// The alarms that would lose their room if this command succeeded.
-    pub(in crate::shard) fn alarms_ended_by(&self, request: &RoomCommand) -> Option<Alarms> {
+    pub(in crate::shard) fn alarms_ended_by(
+        &self,
+        core: &Core,
+        request: &RoomCommand,
+    ) -> Option<Alarms> {
         let ends_room = matches!(
             request.command,
             Command::Close | Command::Configure(Setting::Switch(Switch::Personal, false))
         );
-        if !ends_room || !self.keeps_times(&request.room) {
+        if !ends_room || !self.keeps_times(core, &request.room) {
             return None;
         }
 
-        let owner = self.rooms[&request.room].created_by().clone();
+        let owner = core.rooms[&request.room].created_by().clone();
         let schedule = self.schedule(&request.room)?.clone();
         Some(Alarms { owner, schedule })
     }
@@ -46,6 +49,7 @@ impl Shard {
     /// Moves alarms into a new personal room, if the command has ended theirs.
     pub(in crate::shard) fn move_alarms(
         &mut self,
+        cx: &mut dyn Context,
         alarms: Alarms,
         request: &RoomCommand,
         times: Times,
@@ -55,33 +59,30 @@ impl Shard {
         let person = User::of(&owner).to_string();
         let is_own = |time: &StoredTime| time.by == person;
         let own: Vec<StoredTime> = schedule.times.into_iter().filter(is_own).collect();
-        if own.is_empty() || self.is_personal(&request.room) {
+        if own.is_empty() || cx.is_personal(&request.room) {
             return;
         }
 
         // At the limit of rooms, the times stay where they are. Closing a room makes space.
         let home = new_code(request);
-        if self.create_personal(&home, &owner, times, applied).is_err() {
+        if cx.create_personal(&home, &owner, times, applied).is_err() {
             return;
         }
-        let moved = self.features.schedules.of_room(&home);
+        let moved = self.of_room(&home);
         moved.times = own;
         moved.last_id = schedule.last_id;
         moved.misses = schedule.misses;
         moved.last_miss = schedule.last_miss;
 
-        if self.room(&request.room).is_some() {
-            self.features.schedules.forget_times(&request.room, is_own);
+        if cx.room(&request.room).is_some() {
+            self.forget_times(&request.room, is_own);
             // Clients learn of a change by the revision.
-            let event =
-                self.append(&request.room, EventKind::OrderChanged, &Author::upkeep(), times);
+            let event = cx.append(&request.room, EventKind::OrderChanged, &Author::upkeep(), times);
             let earlier = applied.events.iter_mut().find(|(code, _)| *code == request.room);
             earlier.into_iter().for_each(|(_, events)| events.push(event.clone()));
         }
     }
-}
 
-impl Schedules {
     fn forget_times(&mut self, code: &RoomCode, is_moved: impl Fn(&StoredTime) -> bool) {
         let schedule = self.of_room(code);
         schedule.times.retain(|time| !is_moved(time));

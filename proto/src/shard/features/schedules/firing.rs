@@ -2,10 +2,11 @@
 //!
 //! A time acts through the code that applies people's commands, with the rights of the person who has saved it.
 
+use super::context::atomically;
 use super::misses::push_bounded;
-use super::open_start::{self, Begun};
-use super::speakers;
+use super::open_start::Begun;
 use super::times::Action;
+use super::{Context, Schedules, speakers};
 use crate::author::{Author, User};
 use crate::command::{Command, Rejection};
 use crate::convert::Malformed;
@@ -14,10 +15,10 @@ use crate::event::EventKind;
 use crate::ids::RoomCode;
 use crate::level::FeatureLevel;
 use crate::live::{Hold, Kind};
-use crate::shard::answers::Sender;
-use crate::shard::features::evenings::{end_evening, set_last_song};
-use crate::shard::features::orders::Act;
-use crate::shard::{Applied, Outcome, Shard, Times};
+use crate::shard::answers::{Proposal, Sender};
+use crate::shard::features::orders::RoomOrders;
+use crate::shard::features::{Act, View};
+use crate::shard::{Applied, Core, Outcome, Times};
 use crate::time::SharedTime;
 use crate::wire::log::v1::{
     ChangeLive, ChangeParty, FireTime, SavedStation, StartLive, StoredTime, change_live,
@@ -35,196 +36,223 @@ impl FireTime {
     pub const LATE_SECS_MAX: i64 = 10 * 60;
 }
 
-impl Shard {
+impl Schedules {
     /// The person in whose name a time fires, if they still may schedule in its room.
-    #[doc(hidden)]
-    pub fn scheduler_of(&self, code: &RoomCode, time: &StoredTime) -> Result<Author, Rejection> {
+    pub fn scheduler_of(
+        &self,
+        core: &Core,
+        code: &RoomCode,
+        time: &StoredTime,
+    ) -> Result<Author, Rejection> {
         let user = User::parse(&time.by).ok_or(Malformed::Missing("who set a time"))?;
-        let author = Author::new(user.id(), self.name_of(&user));
-        self.may_schedule(code, &author).map_err(|_| {
+        let author = Author::new(user.id(), core.name_of(&user));
+        self.may_schedule(core, code, &author).map_err(|_| {
             let message = "the person who set it no longer owns the room; set it again";
             Rejection::other(ErrorCode::NotAllowed, message)
         })?;
         Ok(author)
     }
-}
 
-/// If the action is refused, the occurrence stays pending. The leader then tries again, or proposes its failure.
-pub(super) fn fire(
-    shard: &mut Shard,
-    fire: &FireTime,
-    now_unix: i64,
-    act: Act<'_>,
-    applied: &mut Applied,
-) -> Result<(), Rejection> {
-    let Act { code, times, .. } = act;
-    let is_pending = |it: &StoredTime| {
-        it.id() == fire.id && it.version == fire.version && it.is_pending(fire.date, fire.due_unix)
-    };
-    let schedule = shard.features.schedules.of_room(code);
-    let Some(at) = schedule.times.iter().position(is_pending) else {
-        return Err(Rejection::other(ErrorCode::Stale, "this time has fired or was changed"));
-    };
-    let stored = schedule.times[at].clone();
-    let time = stored.time.clone().unwrap_or_default();
-    // The proposal may have waited for a leader since the clock was read.
-    let waited_ms = times.stamp.as_millis() - SharedTime(fire.read_at).as_millis();
-    let now_unix = now_unix.saturating_add(waited_ms.max(0) / 1000);
-    let is_late = now_unix.saturating_sub(fire.due_unix) > FireTime::LATE_SECS_MAX;
-    let times = Times { is_scheduled: shard.level >= FeatureLevel::SCHEDULED, ..times };
-    let schedule = shard.features.schedules.of_room(code);
-    push_bounded(&mut schedule.times[at].settled_dates, fire.date, SETTLED_DATES_MAX);
+    /// If the action is refused, the occurrence stays pending. The leader then tries again, or proposes its failure.
+    pub(super) fn fire(
+        &mut self,
+        cx: &mut dyn Context,
+        fire: &FireTime,
+        now_unix: i64,
+        act: Act<'_>,
+        applied: &mut Applied,
+    ) -> Result<(), Rejection> {
+        let Act { code, times, .. } = act;
+        let is_pending = |it: &StoredTime| {
+            it.id() == fire.id
+                && it.version == fire.version
+                && it.is_pending(fire.date, fire.due_unix)
+        };
+        let schedule = self.of_room(code);
+        let Some(at) = schedule.times.iter().position(is_pending) else {
+            return Err(Rejection::other(ErrorCode::Stale, "this time has fired or was changed"));
+        };
+        let stored = schedule.times[at].clone();
+        let time = stored.time.clone().unwrap_or_default();
+        // The proposal may have waited for a leader since the clock was read.
+        let waited_ms = times.stamp.as_millis() - SharedTime(fire.read_at).as_millis();
+        let now_unix = now_unix.saturating_add(waited_ms.max(0) / 1000);
+        let is_late = now_unix.saturating_sub(fire.due_unix) > FireTime::LATE_SECS_MAX;
+        let times = Times { is_scheduled: cx.level >= FeatureLevel::SCHEDULED, ..times };
+        let schedule = self.of_room(code);
+        push_bounded(&mut schedule.times[at].settled_dates, fire.date, SETTLED_DATES_MAX);
 
-    let mut has_fired = fire.failure.is_empty() && !is_late;
-    let problems = if has_fired {
-        let by = &shard.scheduler_of(code, &stored)?;
-        let act = Act { code, by, times };
-        let mut problems = perform(shard, &time, fire, now_unix, act, applied)?;
+        let mut has_fired = fire.failure.is_empty() && !is_late;
+        let problems = if has_fired {
+            let by = &self.scheduler_of(cx, code, &stored)?;
+            let act = Act { code, by, times };
+            let mut problems = self.perform(cx, &time, fire, now_unix, act, applied)?;
 
-        // The room has moved on, so an earlier start calls no more speakers.
-        shard.features.schedules.of_room(code).open_start = None;
-        if shard.level >= FeatureLevel::ALARMS && Action::of(&time)? == Action::Start {
-            let begun = Begun { stored: &stored, fire, now_unix, problems };
-            open_start::open(shard, begun, act, applied);
-            return Ok(());
+            // The room has moved on, so an earlier start calls no more speakers.
+            self.of_room(code).open_start = None;
+            if cx.level >= FeatureLevel::ALARMS && Action::of(&time)? == Action::Start {
+                let begun = Begun { stored: &stored, fire, now_unix, problems };
+                self.open_start(cx, begun, act, applied);
+                return Ok(());
+            }
+            problems.extend(speakers::send_all(cx, &time, act, applied));
+            problems
+        } else if !fire.failure.is_empty() {
+            vec![fire.failure.clone()]
+        } else if let Some(left_out) =
+            self.close_late(cx, &stored, fire, Act { times, ..act }, applied)
+        {
+            has_fired = true;
+            left_out
+        } else {
+            vec![TOO_LATE.to_owned()]
+        };
+
+        let schedule = self.of_room(code);
+        if has_fired && let Some(time) = &mut schedule.times[at].time {
+            time.fired_unix = now_unix;
         }
-        problems.extend(speakers::send_all(shard, &time, act, applied));
-        problems
-    } else if !fire.failure.is_empty() {
-        vec![fire.failure.clone()]
-    } else if let Some(left_out) = close_late(shard, &stored, fire, Act { times, ..act }, applied) {
-        has_fired = true;
-        left_out
-    } else {
-        vec![TOO_LATE.to_owned()]
-    };
-
-    let schedule = shard.features.schedules.of_room(code);
-    if has_fired && let Some(time) = &mut schedule.times[at].time {
-        time.fired_unix = now_unix;
-    }
-    if !problems.is_empty() {
-        schedule.add_miss(MissedTime {
-            time: time.id,
-            due_unix: fire.due_unix,
-            action: time.action,
-            partly: has_fired,
-            reason: problems.join("; "),
-            ..MissedTime::default()
-        });
-    }
-    Ok(())
-}
-
-/// Leaves the room as a pause or a last song would have if it had fired in time. If it has done
-/// that, it returns what had to be left out.
-fn close_late(
-    shard: &mut Shard,
-    stored: &StoredTime,
-    fire: &FireTime,
-    act: Act<'_>,
-    applied: &mut Applied,
-) -> Option<Vec<String>> {
-    let time = stored.time.as_ref()?;
-    let action = Action::of(time).ok()?;
-    if shard.level < FeatureLevel::SCHEDULED || action == Action::Start {
-        return None;
-    }
-    let by = shard.scheduler_of(act.code, stored).ok()?;
-    let act = Act { by: &by, ..act };
-
-    // A refusal must become a miss. An occurrence that stayed pending would hold up the room's later ones.
-    let mut closed = shard.clone();
-    let mut steps = Applied::only(Outcome::Nothing);
-    let mut problems = perform(&mut closed, time, fire, fire.due_unix, act, &mut steps).ok()?;
-
-    // The last song would be over by now.
-    if action == Action::LastSong && closed.level >= FeatureLevel::ALARMS {
-        problems.extend(dropped_announcements(&closed, act));
-        steps.events.push((act.code.clone(), end_evening(&mut closed, act)));
-    } else if action == Action::LastSong {
-        let room = &closed.rooms[act.code];
-        if let Some(entry) = room.at(act.times.effective_in(room)).entry {
-            send(&mut closed, &Command::Skip { entry: entry.id }, act, &mut steps).ok()?;
+        if !problems.is_empty() {
+            schedule.add_miss(MissedTime {
+                time: time.id,
+                due_unix: fire.due_unix,
+                action: time.action,
+                partly: has_fired,
+                reason: problems.join("; "),
+                ..MissedTime::default()
+            });
         }
+        Ok(())
     }
 
-    *shard = closed;
-    applied.events.extend(steps.events);
-    Some(problems)
-}
+    /// Leaves the room as a pause or a last song would have if it had fired in time. If it has done
+    /// that, it returns what had to be left out.
+    fn close_late(
+        &self,
+        cx: &mut dyn Context,
+        stored: &StoredTime,
+        fire: &FireTime,
+        act: Act<'_>,
+        applied: &mut Applied,
+    ) -> Option<Vec<String>> {
+        let time = stored.time.as_ref()?;
+        let action = Action::of(time).ok()?;
+        if cx.level < FeatureLevel::SCHEDULED || action == Action::Start {
+            return None;
+        }
+        let by = self.scheduler_of(cx, act.code, stored).ok()?;
+        let act = Act { by: &by, ..act };
 
-/// Does all but sending the room to speakers. Returns what had to be left out.
-fn perform(
-    shard: &mut Shard,
-    time: &WeeklyTime,
-    fire: &FireTime,
-    now_unix: i64,
-    act: Act<'_>,
-    applied: &mut Applied,
-) -> Result<Vec<String>, Rejection> {
-    let Act { code, by, times } = act;
-    let party = ChangeParty { room: code.to_string(), now_unix, kind: None };
-    let mut problems = Vec::new();
-    match Action::of(time)? {
-        Action::Pause => pause(shard, Act { by: &Author::schedule(), ..act }, applied)?,
-        Action::LastSong => {
-            set_last_song(shard, &party, true, by, times, applied)?;
-            // Nobody may be there to stop the sender at closing time.
-            let pipe = shard.rooms[code].live().filter(|live| live.kind != Kind::Station);
-            if let Some(entry) = pipe.map(|live| live.stream)
-                && shard.level >= FeatureLevel::ALARMS
-            {
-                send(shard, &Command::Skip { entry }, act, applied)?;
+        // A refusal must become a miss. An occurrence that stayed pending would hold up the room's later ones.
+        let mut steps = Applied::only(Outcome::Nothing);
+        let problems = atomically(cx, |cx| self.close(cx, time, fire, act, &mut steps)).ok()?;
+        applied.events.extend(steps.events);
+        Some(problems)
+    }
+
+    /// Performs a pause or a last song as of the time when it was due.
+    fn close(
+        &self,
+        cx: &mut dyn Context,
+        time: &WeeklyTime,
+        fire: &FireTime,
+        act: Act<'_>,
+        applied: &mut Applied,
+    ) -> Result<Vec<String>, Rejection> {
+        let mut problems = self.perform(cx, time, fire, fire.due_unix, act, applied)?;
+        if Action::of(time)? != Action::LastSong {
+            return Ok(problems);
+        }
+
+        // The last song would be over by now.
+        if cx.level >= FeatureLevel::ALARMS {
+            problems.extend(dropped_announcements(cx, act));
+            applied.events.push((act.code.clone(), cx.end_evening(act)));
+        } else {
+            let room = &cx.rooms[act.code];
+            if let Some(entry) = room.at(act.times.effective_in(room)).entry {
+                send(cx, &Command::Skip { entry: entry.id }, act, applied)?;
             }
         }
-        Action::Start => {
-            if shard.level >= FeatureLevel::ALARMS && shard.is_new_evening(code, now_unix) {
-                problems.extend(dropped_announcements(shard, act));
+        Ok(problems)
+    }
+
+    /// Does all but sending the room to speakers. Returns what had to be left out.
+    fn perform(
+        &self,
+        cx: &mut dyn Context,
+        time: &WeeklyTime,
+        fire: &FireTime,
+        now_unix: i64,
+        act: Act<'_>,
+        applied: &mut Applied,
+    ) -> Result<Vec<String>, Rejection> {
+        let Act { code, by, times } = act;
+        let party = ChangeParty { room: code.to_string(), now_unix, kind: None };
+        let mut problems = Vec::new();
+        match Action::of(time)? {
+            Action::Pause => pause(cx, Act { by: &Author::schedule(), ..act }, applied)?,
+            Action::LastSong => {
+                cx.set_last_song(&party, true, by, times, applied)?;
+                // Nobody may be there to stop the sender at closing time.
+                let pipe = cx.rooms[code].live().filter(|live| live.kind != Kind::Station);
+                if let Some(entry) = pipe.map(|live| live.stream)
+                    && cx.level >= FeatureLevel::ALARMS
+                {
+                    send(cx, &Command::Skip { entry }, act, applied)?;
+                }
             }
-            // A start opens the requests that the last song has closed.
-            set_last_song(shard, &party, false, by, times, applied)?;
-            problems.extend(start_music(shard, time, fire, act, applied)?);
+            Action::Start => {
+                if cx.level >= FeatureLevel::ALARMS && cx.evenings().is_new_evening(code, now_unix)
+                {
+                    problems.extend(dropped_announcements(cx, act));
+                }
+                // A start opens the requests that the last song has closed.
+                cx.set_last_song(&party, false, by, times, applied)?;
+                problems.extend(self.start_music(cx, time, fire, act, applied)?);
+            }
         }
-    }
-    Ok(problems)
-}
-
-/// Returns why the music does not play, if it does not.
-fn start_music(
-    shard: &mut Shard,
-    time: &WeeklyTime,
-    fire: &FireTime,
-    act: Act<'_>,
-    applied: &mut Applied,
-) -> Result<Option<String>, Rejection> {
-    let Act { code, by, times } = act;
-    if time.list.is_empty() {
-        let room = &shard.rooms[code];
-        let entry = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
-        send(shard, &Command::Play { entry }, act, applied)?;
-        let is_silent = entry.is_none() && !has_more_to_play(shard, code, times.audible);
-        let problem = "the room had nothing to play; choose music for this time";
-        return Ok(is_silent.then(|| problem.to_owned()));
+        Ok(problems)
     }
 
-    let kind = by.id().and_then(|id| shard.people.get(id)).map(|person| person.kind);
-    let sender = Sender { author: by.clone(), kind, operates: false };
-    if let Some(station) = shard.scheduled_station(time, by)?.cloned() {
-        start_station(shard, station, &sender, act, applied)?;
-        return Ok(None);
-    }
+    /// Returns why the music does not play, if it does not.
+    fn start_music(
+        &self,
+        cx: &mut dyn Context,
+        time: &WeeklyTime,
+        fire: &FireTime,
+        act: Act<'_>,
+        applied: &mut Applied,
+    ) -> Result<Option<String>, Rejection> {
+        let Act { code, by, times } = act;
+        if time.list.is_empty() {
+            let room = &cx.rooms[code];
+            let entry = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
+            send(cx, &Command::Play { entry }, act, applied)?;
+            let is_silent =
+                entry.is_none() && !has_more_to_play(cx.view(), cx.orders(), code, times.audible);
+            let problem = "the room had nothing to play; choose music for this time";
+            return Ok(is_silent.then(|| problem.to_owned()));
+        }
 
-    let list = fire.list.as_ref().ok_or(Malformed::Missing("the list"))?;
-    let problem = end_paused_pipe(shard, act, applied)?;
-    end_interrupted_station(shard, act, applied)?;
-    shard.change_order(list, &sender, times, applied)?;
-    Ok(problem)
+        let kind = by.id().and_then(|id| cx.people.get(id)).map(|person| person.kind);
+        let sender = Sender { author: by.clone(), kind, operates: false };
+        if let Some(station) = self.scheduled_station(cx.stations(), time, by)?.cloned() {
+            start_station(cx, station, &sender, act, applied)?;
+            return Ok(None);
+        }
+
+        let list = fire.list.as_ref().ok_or(Malformed::Missing("the list"))?;
+        let problem = end_paused_pipe(cx, act, applied)?;
+        end_interrupted_station(cx, act, applied)?;
+        cx.change_order(list, Proposal { sender: &sender, caller: None, times, applied })?;
+        Ok(problem)
+    }
 }
 
 /// Names the announcements that end with an evening, without having played.
-fn dropped_announcements(shard: &Shard, act: Act<'_>) -> Vec<String> {
-    let room = &shard.rooms[act.code];
+fn dropped_announcements(core: &Core, act: Act<'_>) -> Vec<String> {
+    let room = &core.rooms[act.code];
     let queue = room.queue_at(act.times.effective_in(room));
     let announcements = queue.iter().filter(|entry| entry.added_by.is_announcement());
     announcements
@@ -233,19 +261,19 @@ fn dropped_announcements(shard: &Shard, act: Act<'_>) -> Vec<String> {
 }
 
 /// It also takes over an earlier pause, because some of those end by themselves: an idle one, and that of a host that quit.
-fn pause(shard: &mut Shard, act: Act<'_>, applied: &mut Applied) -> Result<(), Rejection> {
-    send(shard, &Command::Pause { entry: None }, act, applied)?;
-    let is_own = shard.rooms[act.code].stopped().is_some_and(|pause| pause.by.is_schedule());
-    if shard.level >= FeatureLevel::SCHEDULED && !is_own {
+fn pause(cx: &mut dyn Context, act: Act<'_>, applied: &mut Applied) -> Result<(), Rejection> {
+    send(cx, &Command::Pause { entry: None }, act, applied)?;
+    let is_own = cx.rooms[act.code].stopped().is_some_and(|pause| pause.by.is_schedule());
+    if cx.level >= FeatureLevel::SCHEDULED && !is_own {
         let paused = EventKind::Paused { nobody_listening: false };
-        let event = shard.append(act.code, paused, act.by, act.times);
+        let event = cx.append(act.code, paused, act.by, act.times);
         applied.events.push((act.code.clone(), vec![event]));
     }
     Ok(())
 }
 
 fn start_station(
-    shard: &mut Shard,
+    cx: &mut dyn Context,
     station: SavedStation,
     sender: &Sender,
     act: Act<'_>,
@@ -259,56 +287,61 @@ fn start_station(
     };
     let kind = Some(change_live::Kind::Start(start));
     let change = ChangeLive { room: act.code.to_string(), stream: 0, kind };
-    let events = shard.change_live(&change, sender, Vec::new(), act)?;
+    let events = cx.change_live(&change, sender, act)?;
     applied.events.push((act.code.clone(), events));
     Ok(())
 }
 
 /// A list waits for a pipe or a capture, so a paused one would keep an alarm silent. Returns why the list waits, if it does.
 fn end_paused_pipe(
-    shard: &mut Shard,
+    cx: &mut dyn Context,
     act: Act<'_>,
     applied: &mut Applied,
 ) -> Result<Option<String>, Rejection> {
-    let live = shard.rooms[act.code].live().filter(|live| live.kind != Kind::Station);
+    let live = cx.rooms[act.code].live().filter(|live| live.kind != Kind::Station);
     let Some(live) = live else { return Ok(None) };
     if live.hold.is_none() {
         return Ok(Some(format!("its music had to wait for the live sound '{}'", live.name)));
     }
     let skip = Command::Skip { entry: live.stream };
-    send(shard, &skip, act, applied).map(|()| None)
+    send(cx, &skip, act, applied).map(|()| None)
 }
 
 /// The request that interrupts a station makes way for the list, and the station would then resume.
 fn end_interrupted_station(
-    shard: &mut Shard,
+    cx: &mut dyn Context,
     act: Act<'_>,
     applied: &mut Applied,
 ) -> Result<(), Rejection> {
-    let station = shard.rooms[act.code].live().filter(|live| live.hold == Some(Hold::Interrupted));
+    let station = cx.rooms[act.code].live().filter(|live| live.hold == Some(Hold::Interrupted));
     match station.map(|live| live.stream) {
-        Some(entry) if shard.level >= FeatureLevel::ALARMS => {
-            send(shard, &Command::Skip { entry }, act, applied)
+        Some(entry) if cx.level >= FeatureLevel::ALARMS => {
+            send(cx, &Command::Skip { entry }, act, applied)
         }
         _ => Ok(()),
     }
 }
 
 fn send(
-    shard: &mut Shard,
+    cx: &mut dyn Context,
     command: &Command,
     act: Act<'_>,
     applied: &mut Applied,
 ) -> Result<(), Rejection> {
-    let events = shard.edit(act.code, command, act.by, act.times)?;
+    let events = cx.edit(act.code, command, act.by, act.times)?;
     applied.events.push((act.code.clone(), events));
     Ok(())
 }
 
 /// Whether a room with an empty queue has live sound, or is about to be filled by the leader.
-pub(super) fn has_more_to_play(shard: &Shard, code: &RoomCode, at: SharedTime) -> bool {
-    let radio = shard.library.radio.room(code);
+pub(super) fn has_more_to_play(
+    view: View<'_>,
+    orders: &RoomOrders,
+    code: &RoomCode,
+    at: SharedTime,
+) -> bool {
+    let radio = view.library.radio.room(code);
     radio.is_some_and(|radio| radio.autoplay || radio.station.is_some())
-        || shard.rooms[code].live().is_some()
-        || shard.has_unqueued_songs(code, at)
+        || view.rooms[code].live().is_some()
+        || orders.has_unqueued_songs(view, code, at)
 }

@@ -5,38 +5,103 @@
 //! withdrawn if a speaker joins later.
 
 use super::speakers::{self, Call};
+use super::{Context, Schedules};
 use crate::author::Author;
 use crate::command::Command;
 use crate::ids::{PersonId, RoomCode};
 use crate::room::Action;
-use crate::shard::features::orders::Act;
-use crate::shard::{Applied, Outcome, Shard, Times};
+use crate::shard::features::Act;
+use crate::shard::{Applied, Outcome, Times};
 use crate::wire::log::v1::{AwaitedSpeaker, FireTime, FollowStart, OpenStart, StoredTime};
 use crate::wire::v1::{MissedTime, WeeklyTime};
 
 /// A speaker has this long to join the room and to fetch the song.
 const READY_SECS: i64 = 20;
 
-impl Shard {
-    /// Whether logging what the leader sees would change a room's open start, or the room.
-    #[doc(hidden)]
-    pub fn changes_open_start(&self, code: &RoomCode, seen: &FollowStart, now_unix: i64) -> bool {
-        let stamp = self.last_stamp;
-        let times = Times { stamp, audible: stamp, aged: self.aged(stamp), is_scheduled: false };
+impl Schedules {
+    /// Tries to log what the leader sees, so the state must be a copy. Returns whether that would
+    /// change a room's open start, or the room.
+    pub(in crate::shard) fn try_follow_start(
+        &mut self,
+        cx: &mut dyn Context,
+        code: &RoomCode,
+        seen: &FollowStart,
+        now_unix: i64,
+    ) -> bool {
+        let stamp = cx.last_stamp;
+        let times = Times { stamp, audible: stamp, aged: cx.aged(stamp), is_scheduled: false };
         let act = Act { code, by: &Author::default(), times };
 
-        let mut trial = self.clone();
+        let before = self.clone();
         let mut applied = Applied::only(Outcome::Nothing);
-        follow(&mut trial, seen, now_unix, act, &mut applied);
+        self.follow_start(cx, seen, now_unix, act, &mut applied);
 
         let has_events = applied.events.iter().any(|(_, events)| !events.is_empty());
-        has_events || trial.schedule(code) != self.schedule(code)
+        has_events || before.schedule(code) != self.schedule(code)
+    }
+
+    /// Sends the room to the speakers that are there, and keeps the start open for the others.
+    pub(super) fn open_start(
+        &mut self,
+        cx: &mut dyn Context,
+        begun: Begun<'_>,
+        act: Act<'_>,
+        applied: &mut Applied,
+    ) {
+        let Begun { stored, fire, now_unix, problems } = begun;
+        let time = &stored.time.clone().unwrap_or_default();
+        let awaited = time.speakers.iter().map(|speaker| AwaitedSpeaker {
+            id: speaker.id.clone(),
+            name: speaker.name.clone(),
+            run: String::new(),
+        });
+        let start = OpenStart {
+            time: time.id,
+            version: stored.version,
+            due_unix: fire.due_unix,
+            began_unix: now_unix,
+            fired_before_unix: time.fired_unix,
+            called_unix: now_unix,
+            speakers: awaited.collect(),
+            problems,
+            ..OpenStart::default()
+        };
+
+        let mut follower = Follower { schedules: self, cx, applied, act, time, start, now_unix };
+        let has_called = follower.call_speakers();
+        follower.report(Verdict { is_unheard: fire.is_deserted && !has_called, is_overdue: false });
+        follower.keep_open();
+    }
+
+    /// Takes the next step of a room's open start.
+    pub(super) fn follow_start(
+        &mut self,
+        cx: &mut dyn Context,
+        seen: &FollowStart,
+        now_unix: i64,
+        act: Act<'_>,
+        applied: &mut Applied,
+    ) {
+        let schedule = self.of_room(act.code);
+        let Some(start) = schedule.open_start.take_if(|it| it.due_unix == seen.due_unix) else {
+            return;
+        };
+
+        // If the time was changed or the room has a new owner, the start ends with its last report.
+        let is_unchanged = |it: &&StoredTime| it.id() == start.time && it.version == start.version;
+        let Some(stored) = schedule.times.iter().find(is_unchanged).cloned() else { return };
+        let Ok(by) = self.scheduler_of(cx, act.code, &stored) else { return };
+
+        let time = &stored.time.unwrap_or_default();
+        let act = Act { by: &by, times: Times { is_scheduled: true, ..act.times }, ..act };
+        Follower { schedules: self, cx, applied, act, time, start, now_unix }.step(seen);
     }
 }
 
 /// A start that is being followed, while it is out of its schedule.
 struct Follower<'a> {
-    shard: &'a mut Shard,
+    schedules: &'a mut Schedules,
+    cx: &'a mut dyn Context,
     applied: &'a mut Applied,
     /// In the name of the person who has saved the time.
     act: Act<'a>,
@@ -54,56 +119,6 @@ pub(super) struct Begun<'a> {
     pub problems: Vec<String>,
 }
 
-/// Sends the room to the speakers that are there, and keeps the start open for the others.
-pub(super) fn open(shard: &mut Shard, begun: Begun<'_>, act: Act<'_>, applied: &mut Applied) {
-    let Begun { stored, fire, now_unix, problems } = begun;
-    let time = &stored.time.clone().unwrap_or_default();
-    let awaited = time.speakers.iter().map(|speaker| AwaitedSpeaker {
-        id: speaker.id.clone(),
-        name: speaker.name.clone(),
-        run: String::new(),
-    });
-    let start = OpenStart {
-        time: time.id,
-        version: stored.version,
-        due_unix: fire.due_unix,
-        began_unix: now_unix,
-        fired_before_unix: time.fired_unix,
-        called_unix: now_unix,
-        speakers: awaited.collect(),
-        problems,
-        ..OpenStart::default()
-    };
-
-    let mut follower = Follower { shard, applied, act, time, start, now_unix };
-    let has_called = follower.call_speakers();
-    follower.report(Verdict { is_unheard: fire.is_deserted && !has_called, is_overdue: false });
-    follower.keep_open();
-}
-
-/// Takes the next step of a room's open start.
-pub(super) fn follow(
-    shard: &mut Shard,
-    seen: &FollowStart,
-    now_unix: i64,
-    act: Act<'_>,
-    applied: &mut Applied,
-) {
-    let schedule = shard.features.schedules.of_room(act.code);
-    let Some(start) = schedule.open_start.take_if(|it| it.due_unix == seen.due_unix) else {
-        return;
-    };
-
-    // If the time was changed or the room has a new owner, the start ends with its last report.
-    let is_unchanged = |it: &&StoredTime| it.id() == start.time && it.version == start.version;
-    let Some(stored) = schedule.times.iter().find(is_unchanged).cloned() else { return };
-    let Ok(by) = shard.scheduler_of(act.code, &stored) else { return };
-
-    let time = &stored.time.unwrap_or_default();
-    let act = Act { by: &by, times: Times { is_scheduled: true, ..act.times }, ..act };
-    Follower { shard, applied, act, time, start, now_unix }.step(seen);
-}
-
 /// What is known of a start when it is reported.
 #[derive(Clone, Copy)]
 struct Verdict {
@@ -115,7 +130,8 @@ struct Verdict {
 impl Follower<'_> {
     fn step(mut self, seen: &FollowStart) {
         // A muted speaker reports that it plays, too.
-        let muted = self.person().map_or(0, |it| self.shard.muted_speakers(it, self.act.code));
+        let muted =
+            self.person().map_or(0, |it| self.cx.speakers().muted_speakers(it, self.act.code));
         self.start.is_heard |= seen.playing as usize > muted;
 
         let is_in_time = self.now_unix - self.start.due_unix <= FireTime::LATE_SECS_MAX;
@@ -143,7 +159,7 @@ impl Follower<'_> {
 
     /// Whether somebody has stopped the music. An alarm that was turned off must not ring again.
     fn was_stopped(&self) -> bool {
-        let room = &self.shard.rooms[self.act.code];
+        let room = &self.cx.rooms[self.act.code];
         let is_idle = room.stopped().is_some_and(|it| it.what == Action::PausedNobodyListening);
         let awaits_listener = is_idle && !self.start.is_heard;
         !room.is_sounding() && !awaits_listener
@@ -152,14 +168,14 @@ impl Follower<'_> {
     /// Ends the pause of a room that nobody has listened to.
     fn resume(&mut self) {
         let Act { code, by, times } = self.act;
-        let room = &self.shard.rooms[code];
+        let room = &self.cx.rooms[code];
         if room.is_sounding() {
             return;
         }
 
         let entry = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
         // After a refusal nobody hears the start, which is reported.
-        if let Ok(events) = self.shard.edit(code, &Command::Play { entry }, by, times) {
+        if let Ok(events) = self.cx.edit(code, &Command::Play { entry }, by, times) {
             self.applied.events.push((code.clone(), events));
         }
     }
@@ -171,7 +187,7 @@ impl Follower<'_> {
 
         let mut has_called = false;
         for mut speaker in std::mem::take(&mut self.start.speakers) {
-            match speakers::call(self.shard, &speaker, self.time.volume, self.act, self.applied) {
+            match speakers::call(self.cx, &speaker, self.time.volume, self.act, self.applied) {
                 Call::Sent { run } => {
                     speaker.run = run;
                     has_called = true;
@@ -204,9 +220,14 @@ impl Follower<'_> {
         let needs_speaker = !self.start.is_heard
             && self.start.speakers.is_empty()
             && self.start.problems.is_empty()
-            && !self.shard.has_audible_speaker(person, self.act.code);
+            && !self.cx.speakers().has_audible_speaker(self.cx, person, self.act.code);
         if needs_speaker {
-            self.start.speakers.extend(speakers::idle_one(self.shard, person, self.act.code));
+            self.start.speakers.extend(speakers::idle_one(
+                self.cx,
+                self.cx.speakers(),
+                person,
+                self.act.code,
+            ));
         }
     }
 
@@ -214,7 +235,7 @@ impl Follower<'_> {
     fn report(&mut self, verdict: Verdict) {
         let reason = self.problems(verdict).join("; ");
         let start = &mut self.start;
-        let schedule = self.shard.features.schedules.of_room(self.act.code);
+        let schedule = self.schedules.of_room(self.act.code);
 
         let stored = schedule.times.iter_mut().find(|stored| stored.id() == start.time);
         if let Some(time) = stored.and_then(|stored| stored.time.as_mut()) {
@@ -263,7 +284,7 @@ impl Follower<'_> {
     }
 
     fn keep_open(self) {
-        self.shard.features.schedules.of_room(self.act.code).open_start = Some(self.start);
+        self.schedules.of_room(self.act.code).open_start = Some(self.start);
     }
 
     /// `None`: the cluster has no logins, and so no speakers.

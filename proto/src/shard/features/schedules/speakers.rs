@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use super::Context;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -9,8 +10,10 @@ use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode, check_text};
 use crate::limits::USER_NAME_BYTES_MAX;
-use crate::shard::features::orders::Act;
-use crate::shard::{Applied, Shard};
+use crate::shard::features::Act;
+use crate::shard::features::speakers::HouseCall;
+use crate::shard::{Applied, Core};
+use crate::speakers::Speakers;
 use crate::wire::log::v1::AwaitedSpeaker;
 use crate::wire::v1::{HouseSpeaker, ScheduledSpeaker, WeeklyTime};
 
@@ -18,7 +21,8 @@ const SPEAKERS_MAX: usize = 16;
 
 /// The speakers that a time names, each once and with its id and name. They need not be running.
 pub(super) fn resolve(
-    shard: &Shard,
+    core: &Core,
+    speakers: &Speakers,
     time: &WeeklyTime,
     by: &Author,
 ) -> Result<Vec<ScheduledSpeaker>, Rejection> {
@@ -28,7 +32,7 @@ pub(super) fn resolve(
     if time.speakers.len() > SPEAKERS_MAX {
         return Err(Denial::Full("speakers of one time", SPEAKERS_MAX).into());
     }
-    let house = shard.speaker_list(by.id().ok_or(Denial::NeedsLogin)?).house;
+    let house = speakers.speaker_list(core, by.id().ok_or(Denial::NeedsLogin)?).house;
     let mut resolved = Vec::new();
     for asked in &time.speakers {
         for text in [&asked.id, &asked.name].into_iter().filter(|text| !text.is_empty()) {
@@ -70,7 +74,7 @@ fn find(house: &[HouseSpeaker], asked: &ScheduledSpeaker) -> Result<ScheduledSpe
 /// Below [`FeatureLevel::ALARMS`](crate::level::FeatureLevel::ALARMS): sends the room to each
 /// speaker that can take it. Returns why the others cannot.
 pub(super) fn send_all(
-    shard: &mut Shard,
+    cx: &mut dyn Context,
     time: &WeeklyTime,
     act: Act<'_>,
     applied: &mut Applied,
@@ -79,9 +83,8 @@ pub(super) fn send_all(
     let Some(person) = by.id() else { return Vec::new() };
     let mut problems = Vec::new();
     for ScheduledSpeaker { id, name } in &time.speakers {
-        if let Err(refusal) =
-            shard.send_house_speaker(person, id, code, time.volume, times, applied)
-        {
+        let call = HouseCall { person, speaker: id, room: code, volume: time.volume };
+        if let Err(refusal) = cx.send_house_speaker(call, times, applied) {
             problems.push(problem(name, &refusal));
         }
     }
@@ -105,7 +108,7 @@ pub(super) enum Call {
 
 /// Sends the room to a speaker, once for each of its runs.
 pub(super) fn call(
-    shard: &mut Shard,
+    cx: &mut dyn Context,
     speaker: &AwaitedSpeaker,
     volume: Option<u32>,
     act: Act<'_>,
@@ -113,7 +116,7 @@ pub(super) fn call(
 ) -> Call {
     let Act { code, by, times } = act;
     let Some(person) = by.id() else { return Call::Refused(Denial::NeedsLogin.into()) };
-    let row = match shard.shared_row(person, &speaker.id) {
+    let row = match cx.speakers().shared_row(person, &speaker.id) {
         Ok(Some(row)) => row,
         Ok(None) => return Call::Away,
         Err(refusal) => return Call::Refused(refusal),
@@ -123,15 +126,23 @@ pub(super) fn call(
     }
 
     let run = row.id.clone();
-    match shard.send_house_speaker(person, &speaker.id, code, volume, times, applied) {
+    let call = HouseCall { person, speaker: &speaker.id, room: code, volume };
+    match cx.send_house_speaker(call, times, applied) {
         Ok(()) => Call::Sent { run },
         Err(refusal) => Call::Refused(refusal),
     }
 }
 
 /// The speaker that a time wakes if it names none.
-pub(super) fn idle_one(shard: &Shard, owner: PersonId, code: &RoomCode) -> Option<AwaitedSpeaker> {
-    let record = shard.wakeable_speakers(owner, code).find(|record| shard.is_idle(record, code))?;
+pub(super) fn idle_one(
+    core: &Core,
+    speakers: &Speakers,
+    owner: PersonId,
+    code: &RoomCode,
+) -> Option<AwaitedSpeaker> {
+    let record = speakers
+        .wakeable_speakers(core, owner, code)
+        .find(|record| speakers.is_idle(core, record, code))?;
     Some(AwaitedSpeaker { id: record.id.clone(), name: record.name.clone(), run: String::new() })
 }
 

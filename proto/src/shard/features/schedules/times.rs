@@ -1,5 +1,6 @@
 //! Checks and stores weekly times.
 
+use super::{Schedules, speakers};
 use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -9,9 +10,11 @@ use crate::ids::check_text;
 use crate::level::FeatureLevel;
 use crate::library::Selection;
 use crate::limits::TAG_BYTES_MAX;
-use crate::shard::Shard;
+use crate::shard::Core;
+use crate::shard::features::Act;
 use crate::shard::features::export::Value;
-use crate::shard::features::orders::Act;
+use crate::shard::features::stations::StationLists;
+use crate::speakers::Speakers;
 use crate::wire::log::v1::{SavedStation, StoredTime};
 use crate::wire::v1::WeeklyTime;
 
@@ -56,18 +59,58 @@ impl WeeklyTime {
     }
 }
 
-impl Shard {
+impl Schedules {
     /// The station that a time starts, if it starts one. It is one that `by` has saved.
-    #[doc(hidden)]
-    pub fn scheduled_station(
+    pub fn scheduled_station<'a>(
         &self,
+        stations: &'a StationLists,
         time: &WeeklyTime,
         by: &Author,
-    ) -> Result<Option<&SavedStation>, Rejection> {
+    ) -> Result<Option<&'a SavedStation>, Rejection> {
         let Some(id) = time.station() else { return Ok(None) };
-        let saved = self.stations_of(&User::of(by)).iter().find(|station| station.id == id);
+        let saved = stations.stations_of(&User::of(by)).iter().find(|station| station.id == id);
         let message = "the station is not among your saved ones; `jam station` lists them";
         saved.map(Some).ok_or_else(|| Rejection::other(ErrorCode::ItemUnknown, message))
+    }
+
+    /// Returns the time's id.
+    pub(super) fn save_time(
+        &mut self,
+        core: &Core,
+        speakers: &Speakers,
+        asked: &WeeklyTime,
+        now_unix: i64,
+        act: Act<'_>,
+    ) -> Result<u64, Rejection> {
+        check(asked, core.level)?;
+        let mut time = WeeklyTime { next_unix: 0, fired_unix: 0, ..asked.clone() };
+        time.days.sort_unstable();
+        time.days.dedup();
+        time.speakers = speakers::resolve(core, speakers, asked, act.by)?;
+        let by = User::of(act.by).to_string();
+        let mut stored = StoredTime { by, since_unix: now_unix, ..StoredTime::default() };
+
+        if time.id == 0 {
+            if self.of_room(act.code).times.len() >= TIMES_MAX {
+                return Err(Denial::Full("times in a schedule", TIMES_MAX).into());
+            }
+            let id = self.new_id(act.code)?;
+            stored.time = Some(WeeklyTime { id, ..time });
+            self.of_room(act.code).times.push(stored);
+            return Ok(id);
+        }
+        let id = time.id;
+        let mut known = self.of_room(act.code).times.iter_mut();
+        let Some(old) = known.find(|it| it.id() == id) else { return Err(super::unknown(id)) };
+        let before = old.time.take().unwrap_or_default();
+        // An alarm that is moved to later this morning sounds again. One that only gets other music does not.
+        if before.minute == time.minute && before.zone == time.zone {
+            stored.settled_dates = std::mem::take(&mut old.settled_dates);
+        }
+        stored.version = old.version + 1;
+        stored.time = Some(WeeklyTime { fired_unix: before.fired_unix, ..time });
+        *old = stored;
+        Ok(id)
     }
 }
 
@@ -83,44 +126,6 @@ impl StoredTime {
             && due_unix > self.since_unix
             && !self.settled_dates.contains(&date)
     }
-}
-
-/// Returns the time's id.
-pub(super) fn save(
-    shard: &mut Shard,
-    asked: &WeeklyTime,
-    now_unix: i64,
-    act: Act<'_>,
-) -> Result<u64, Rejection> {
-    check(asked, shard.level)?;
-    let mut time = WeeklyTime { next_unix: 0, fired_unix: 0, ..asked.clone() };
-    time.days.sort_unstable();
-    time.days.dedup();
-    time.speakers = super::speakers::resolve(shard, asked, act.by)?;
-    let by = User::of(act.by).to_string();
-    let mut stored = StoredTime { by, since_unix: now_unix, ..StoredTime::default() };
-    let schedules = &mut shard.features.schedules;
-    if time.id == 0 {
-        if schedules.of_room(act.code).times.len() >= TIMES_MAX {
-            return Err(Denial::Full("times in a schedule", TIMES_MAX).into());
-        }
-        let id = schedules.new_id(act.code)?;
-        stored.time = Some(WeeklyTime { id, ..time });
-        schedules.of_room(act.code).times.push(stored);
-        return Ok(id);
-    }
-    let id = time.id;
-    let mut known = schedules.of_room(act.code).times.iter_mut();
-    let Some(old) = known.find(|it| it.id() == id) else { return Err(super::unknown(id)) };
-    let before = old.time.take().unwrap_or_default();
-    // An alarm that is moved to later this morning sounds again. One that only gets other music does not.
-    if before.minute == time.minute && before.zone == time.zone {
-        stored.settled_dates = std::mem::take(&mut old.settled_dates);
-    }
-    stored.version = old.version + 1;
-    stored.time = Some(WeeklyTime { fired_unix: before.fired_unix, ..time });
-    *old = stored;
-    Ok(id)
 }
 
 /// The node has checked that the zone exists.

@@ -9,36 +9,44 @@ mod sharing;
 mod view;
 mod waking;
 
-use super::{Edit, checked_volume};
+use super::{Context, Edit, checked_volume};
 use crate::command::Rejection;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
-use crate::shard::{Applied, Shard, Times};
-use crate::speakers::SPEAKERS_MAX;
+use crate::shard::{Applied, Core, Times};
+use crate::speakers::{SPEAKERS_MAX, Speakers};
 use crate::wire::log::v1::speakers_change::Kind;
 use crate::wire::log::v1::{AccountSpeakers, Loan, StoredHouseSpeaker, StoredTakeover};
 use crate::wire::v1::{AdjustSpeakerRequest, SendSoundRequest, Speaker};
 
-impl Shard {
+/// Which speaker is to play which room, and for whom.
+#[derive(Clone, Copy)]
+pub(in crate::shard) struct HouseCall<'a> {
+    pub person: PersonId,
+    pub speaker: &'a str,
+    pub room: &'a RoomCode,
+    pub volume: Option<u32>,
+}
+
+impl Speakers {
     /// Adds a house speaker to a room for a person who is not there to be asked. Only its owner takes it from somebody else.
     ///
     /// # Errors
     /// If the person may not use it or enter the room, if it is not running, or if it is in use. Nothing has changed then.
     pub(in crate::shard) fn send_house_speaker(
         &mut self,
-        person: PersonId,
-        speaker: &str,
-        room: &RoomCode,
-        volume: Option<u32>,
+        cx: &mut dyn Context,
+        call: HouseCall<'_>,
         times: Times,
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
+        let HouseCall { person, speaker, room, volume } = call;
         let record = self.usable_speaker(person, speaker)?;
         let take_over = record.owner_id() == person;
-        let is_elsewhere = self.room_played_by(record).is_some_and(|it| it.code() != room);
-        if !take_over && is_elsewhere && self.is_busy_for(person, record) {
-            let user = self.speaker_user_name(record.holder());
+        let is_elsewhere = self.room_played_by(cx, record).is_some_and(|it| it.code() != room);
+        if !take_over && is_elsewhere && self.is_busy_for(cx, person, record) {
+            let user = view::speaker_user_name(cx, record.holder());
             let message = format!("{user} was using it, and only its owner's times take it over");
             return Err(Rejection::other(ErrorCode::NotAllowed, message));
         }
@@ -56,12 +64,13 @@ impl Shard {
             ..Default::default()
         };
         let edit = &mut Edit { times: times.without_lead(), is_bridged: false, applied };
-        self.send_in_house(person, speaker, &send, edit)?;
-        self.adjust_in_house(person, &level, edit)
+        self.send_in_house(cx, person, speaker, &send, edit)?;
+        self.adjust_in_house(cx, person, &level, edit)
     }
 
     pub(super) fn send_in_house(
         &mut self,
+        cx: &mut dyn Context,
         person: PersonId,
         id: &str,
         send: &SendSoundRequest,
@@ -69,14 +78,14 @@ impl Shard {
     ) -> Result<(), Rejection> {
         let mut record = self.usable_speaker(person, id)?.clone();
         let mut row = self.running_row(&record)?.clone();
-        let code = self.entered_room(Some(person), &send.room)?;
+        let code = cx.entered_room(Some(person), &send.room)?;
         let holder = record.holder();
-        let displaced = self.room_played_by(&record).filter(|_| holder != person);
+        let displaced = self.room_played_by(cx, &record).filter(|_| holder != person);
         if displaced.is_some_and(|room| *room.code() == code) {
             return Ok(());
         }
-        if !send.take_over && self.is_busy_for(person, &record) {
-            return Err(self.refusal_while_busy(&record));
+        if !send.take_over && self.is_busy_for(cx, person, &record) {
+            return Err(refusal_while_busy(cx, &record));
         }
         let is_takeover = displaced.is_some();
         if holder != person || row.room != code.as_str() {
@@ -85,26 +94,27 @@ impl Shard {
         let is_bridge_at_home = !row.is_borrowed && record.bridged_room == code.as_str();
         let mut account = self.speakers_with(person, row)?;
         let run = SendSoundRequest { speaker: record.run.clone(), ..send.clone() };
-        self.send(person, &mut account, &run)?;
+        self.send(cx, person, &mut account, &run)?;
         if is_bridge_at_home {
             account.expect_mut(&record.run)?.leave_room(edit.now_ms());
         }
         account.takeover = None;
         if holder != person {
-            self.unlist_speaker(holder, &record.run, edit);
+            self.unlist_speaker(cx, holder, &record.run, edit);
         }
         if is_takeover {
             self.note_takeover(holder, &record.name, person, edit);
         }
-        self.speakers.put_house(record);
-        self.store_moved(person, account, edit);
-        self.release_unused(person, edit);
+        self.put_house(record);
+        self.store_moved(cx, person, account, edit);
+        self.release_unused(cx, person, edit);
         Ok(())
     }
 
     /// Everybody who may use a speaker sets its volume. Only its user and its owner stop it.
     pub(super) fn adjust_in_house(
         &mut self,
+        cx: &mut dyn Context,
         person: PersonId,
         change: &AdjustSpeakerRequest,
         edit: &mut Edit<'_>,
@@ -118,7 +128,7 @@ impl Shard {
             return Err(Rejection::other(ErrorCode::NotAllowed, message));
         }
         let adjust = Kind::Adjust(AdjustSpeakerRequest { speaker, ..change.clone() });
-        self.change_speakers_of(holder, &[], &adjust, edit)?;
+        self.change_speakers_of(cx, holder, &[], &adjust, edit)?;
         if takes_back {
             self.note_takeover(holder, &record.name, person, edit);
         }
@@ -126,49 +136,42 @@ impl Shard {
     }
 
     /// Returns the borrowed speakers that a person has stopped, and lets their own stopped bridges play their own rooms again.
-    pub(super) fn release_unused(&mut self, person: PersonId, edit: &mut Edit<'_>) {
+    pub(super) fn release_unused(
+        &mut self,
+        cx: &mut dyn Context,
+        person: PersonId,
+        edit: &mut Edit<'_>,
+    ) {
         let is_due = |record: &&StoredHouseSpeaker| match self.house_row(record) {
             _ if record.holder() != person => false,
             Some(row) if row.is_wanted() => false,
             Some(row) if row.is_bridge => !row.room.is_empty(),
             _ => record.loan.is_some(),
         };
-        let due: Vec<_> = self.speakers.house.usable_by(person).filter(is_due).cloned().collect();
+        let due: Vec<_> = self.house.usable_by(person).filter(is_due).cloned().collect();
         for record in due {
-            self.give_back(record, edit);
+            self.give_back(cx, record, edit);
         }
     }
 
     /// Ends a loan, and puts the speaker back into its owner's list if it still runs.
-    fn give_back(&mut self, mut record: StoredHouseSpeaker, edit: &mut Edit<'_>) {
+    fn give_back(
+        &mut self,
+        cx: &mut dyn Context,
+        mut record: StoredHouseSpeaker,
+        edit: &mut Edit<'_>,
+    ) {
         let row = self.house_row(&record).cloned();
         let holder = record.holder();
         record.end_loan(edit.now_ms());
         if let Some(mut row) = row {
-            self.unlist_speaker(holder, &row.id, edit);
-            self.restore_speaker(&mut record, &mut row, edit.now_ms());
+            self.unlist_speaker(cx, holder, &row.id, edit);
+            restore_speaker(cx, &mut record, &mut row, edit.now_ms());
             let mut account = self.speakers_of(record.owner_id());
             account.put(row);
-            self.store_moved(record.owner_id(), account, edit);
+            self.store_moved(cx, record.owner_id(), account, edit);
         }
-        self.speakers.put_house(record);
-    }
-
-    /// Gives a speaker the room and the volume that it had before it was lent. It does not sound again in a personal room,
-    /// whose owner may have gone on listening elsewhere.
-    fn restore_speaker(&self, record: &mut StoredHouseSpeaker, row: &mut Speaker, now_ms: i64) {
-        row.leave_room(now_ms);
-        row.is_borrowed = false;
-        let Some(before) = record.before_loan.take() else { return };
-        row.volume = before.volume;
-        row.muted = before.muted;
-        let room = self.entered_room(Some(record.owner_id()), &before.room).ok();
-        let Some(room) = room.filter(|_| !row.is_bridge) else { return };
-        row.room = room.to_string();
-        if before.is_wanted() && !self.is_personal(&room) {
-            row.asked_room = room.to_string();
-            row.asked_also = true;
-        }
+        self.put_house(record);
     }
 
     /// A copy of a person's list, with this speaker in it.
@@ -181,29 +184,58 @@ impl Shard {
         Ok(account)
     }
 
-    fn unlist_speaker(&mut self, person: PersonId, run: &str, edit: &mut Edit<'_>) {
+    fn unlist_speaker(
+        &mut self,
+        cx: &mut dyn Context,
+        person: PersonId,
+        run: &str,
+        edit: &mut Edit<'_>,
+    ) {
         let mut account = self.speakers_of(person);
         account.speakers.retain(|speaker| speaker.id != run);
-        self.store_moved(person, account, edit);
+        self.store_moved(cx, person, account, edit);
     }
 
     /// To the personal room, a speaker that moves away is one that has quit.
-    fn store_moved(&mut self, person: PersonId, account: AccountSpeakers, edit: &mut Edit<'_>) {
-        self.store_speakers(person, account, &Kind::Detach(String::new()), edit);
+    fn store_moved(
+        &mut self,
+        cx: &mut dyn Context,
+        person: PersonId,
+        account: AccountSpeakers,
+        edit: &mut Edit<'_>,
+    ) {
+        self.store_speakers(cx, person, account, &Kind::Detach(String::new()), edit);
     }
 
     fn note_takeover(&mut self, loser: PersonId, name: &str, by: PersonId, edit: &Edit<'_>) {
         let mut account = self.speakers_of(loser);
         let speaker = name.to_owned();
         account.takeover = Some(StoredTakeover { speaker, by: by.to_wire(), at_ms: edit.now_ms() });
-        self.speakers.put(loser, account);
+        self.put(loser, account);
     }
+}
 
-    fn refusal_while_busy(&self, record: &StoredHouseSpeaker) -> Rejection {
-        let user = self.speaker_user_name(record.holder());
-        let message = format!("{user} is using {}; ask for it again to take it over", record.name);
-        Rejection::other(ErrorCode::NotAllowed, message)
+/// Gives a speaker the room and the volume that it had before it was lent. It does not sound again in a personal room,
+/// whose owner may have gone on listening elsewhere.
+fn restore_speaker(core: &Core, record: &mut StoredHouseSpeaker, row: &mut Speaker, now_ms: i64) {
+    row.leave_room(now_ms);
+    row.is_borrowed = false;
+    let Some(before) = record.before_loan.take() else { return };
+    row.volume = before.volume;
+    row.muted = before.muted;
+    let room = core.entered_room(Some(record.owner_id()), &before.room).ok();
+    let Some(room) = room.filter(|_| !row.is_bridge) else { return };
+    row.room = room.to_string();
+    if before.is_wanted() && !core.is_personal(&room) {
+        row.asked_room = room.to_string();
+        row.asked_also = true;
     }
+}
+
+fn refusal_while_busy(core: &Core, record: &StoredHouseSpeaker) -> Rejection {
+    let user = view::speaker_user_name(core, record.holder());
+    let message = format!("{user} is using {}; ask for it again to take it over", record.name);
+    Rejection::other(ErrorCode::NotAllowed, message)
 }
 
 /// Moves a speaker to another person or room, where it is silent until it is ready.

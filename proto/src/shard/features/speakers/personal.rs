@@ -2,6 +2,7 @@
 //!
 //! A speaker that vanishes may still play from its buffer. So the room plays on, and only later returns to a bookmark.
 
+use super::Context;
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -11,7 +12,8 @@ use crate::level::FeatureLevel;
 use crate::room::{Action, Room};
 use crate::rules::{Access, Role, Setting, Switch};
 use crate::shard::answers::Sender;
-use crate::shard::{Answer, Applied, Shard, Times};
+use crate::shard::{Applied, Times};
+use crate::speakers::Speakers;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1::speakers_change::Kind;
 use crate::wire::log::v1::{AccountSpeakers, Bookmark};
@@ -23,44 +25,11 @@ const SETTINGS: [Setting; 3] = [
 ];
 const PAUSED: EventKind = EventKind::Paused { nobody_listening: true };
 
-impl Shard {
-    /// An account's personal room, if it has one.
-    pub fn personal_room(&self, person: PersonId) -> Option<&Room> {
-        let mut own = self.holdings.rooms_of(&self.people.get(person)?.author);
-        self.room(own.find(|code| self.is_personal(code))?).map(AsRef::as_ref)
-    }
-
-    pub(super) fn open_personal(
-        &mut self,
-        code: &str,
-        sender: &Sender,
-        times: Times,
-        applied: &mut Applied,
-    ) -> Result<Answer, Rejection> {
-        if self.personal_room(sender.account()?).is_none() {
-            let code = RoomCode::parse(code).map_err(Malformed::from)?;
-            self.create_personal(&code, &sender.author, times, applied)?;
-        }
-        Ok(Answer::default())
-    }
-
-    /// For an owner who has no personal room.
-    pub(in crate::shard) fn create_personal(
-        &mut self,
-        code: &RoomCode,
-        owner: &Author,
-        times: Times,
-        applied: &mut Applied,
-    ) -> Result<(), Rejection> {
-        let events = self.create(code, "My music", &SETTINGS, owner, times)?;
-        self.mark_used(code, times);
-        applied.events.push((code.clone(), events));
-        Ok(())
-    }
-
+impl Speakers {
     /// Makes the personal room follow a change of speakers. `account` already has the change, and the stored list does not.
     pub(super) fn follow_in_personal_room(
-        &mut self,
+        &self,
+        cx: &mut dyn Context,
         person: PersonId,
         account: &mut AccountSpeakers,
         change: &Kind,
@@ -68,13 +37,13 @@ impl Shard {
         applied: &mut Applied,
     ) {
         let bookmark = account.bookmark.take();
-        let Some(room) = self.personal_room(person) else { return };
+        let Some(room) = cx.personal_room(person) else { return };
         let code = room.code().clone();
-        let sounded = self.speakers.of(person).is_some_and(|it| it.sounds_in(code.as_str()));
+        let sounded = self.of(person).is_some_and(|it| it.sounds_in(code.as_str()));
         let sounding = account.sounding().find(|speaker| speaker.room == code.as_str());
         // Where others may be listening, only the idle pause stops the music.
         let is_alone = room.member_count() == 0 && room.settings().access == Access::Private;
-        let is_live = self.level >= FeatureLevel::ALARMS && room.is_sounding();
+        let is_live = cx.level >= FeatureLevel::ALARMS && room.is_sounding();
         let is_left = sounded && sounding.is_none() && is_alone && (room.is_playing() || is_live);
         let is_new = matches!(change, Kind::Attach(it) if it.revision == 0 && !it.sounds);
         let mut kinds = Vec::new();
@@ -96,11 +65,38 @@ impl Shard {
             _ => account.bookmark = bookmark,
         }
         if !kinds.is_empty() {
-            let events =
-                kinds.into_iter().map(|kind| self.append(&code, kind, &by, times)).collect();
+            let events = kinds.into_iter().map(|kind| cx.append(&code, kind, &by, times)).collect();
             applied.events.push((code, events));
         }
     }
+}
+
+pub(super) fn open_personal(
+    cx: &mut dyn Context,
+    code: &str,
+    sender: &Sender,
+    times: Times,
+    applied: &mut Applied,
+) -> Result<(), Rejection> {
+    if cx.personal_room(sender.account()?).is_none() {
+        let code = RoomCode::parse(code).map_err(Malformed::from)?;
+        create_personal(cx, &code, &sender.author, times, applied)?;
+    }
+    Ok(())
+}
+
+/// For an owner who has no personal room.
+pub(in crate::shard) fn create_personal(
+    cx: &mut dyn Context,
+    code: &RoomCode,
+    owner: &Author,
+    times: Times,
+    applied: &mut Applied,
+) -> Result<(), Rejection> {
+    let events = cx.create(code, "My music", &SETTINGS, owner, times)?;
+    cx.mark_used(code, times);
+    applied.events.push((code.clone(), events));
+    Ok(())
 }
 
 /// Whether it was paused only for lack of a listener.

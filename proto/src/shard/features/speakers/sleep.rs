@@ -1,13 +1,16 @@
 //! An account's sleep timer. The cluster keeps it, because the phone that has set it may be locked or off when it ends.
 
-use super::Edit;
+use super::{Context, Edit};
 use crate::author::Author;
 use crate::command::{Command, Rejection};
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode};
 use crate::room::Room;
-use crate::shard::{Shard, Times};
+use crate::shard::features::View;
+use crate::shard::features::orders::RoomOrders;
+use crate::shard::{Core, Times};
+use crate::speakers::Speakers;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::v1::{SetSleepRequest, SleepTimer, Speaker};
 
@@ -18,13 +21,18 @@ const AHEAD_MAX: Flicks = Flicks::from_secs(2);
 /// A timer waits this long for a song to play, or for a cluster that was down. After that it would stop the next day's music.
 const PATIENCE: Flicks = Flicks::from_secs(10 * 60);
 
-impl Shard {
+impl Speakers {
     /// When a person's sleep timer ends, as far as that is known at `now`.
     #[doc(hidden)]
-    pub fn sleep_ends_at(&self, person: PersonId, now: SharedTime) -> Option<SharedTime> {
-        let timer = self.speakers.of(person)?.sleep.as_ref()?;
+    pub fn sleep_ends_at(
+        &self,
+        core: &Core,
+        person: PersonId,
+        now: SharedTime,
+    ) -> Option<SharedTime> {
+        let timer = self.of(person)?.sleep.as_ref()?;
         let at = SharedTime::from_millis(timer.at_ms);
-        let Some(room) = self.room_of_sleep(timer).filter(|_| timer.after_song) else {
+        let Some(room) = room_of_sleep(core, timer).filter(|_| timer.after_song) else {
             return Some(at);
         };
         let current = room.at(now.max(room.last_effective()));
@@ -34,6 +42,8 @@ impl Shard {
 
     pub(super) fn set_sleep(
         &mut self,
+        view: View<'_>,
+        orders: &RoomOrders,
         person: PersonId,
         asked: &SetSleepRequest,
         edit: &Edit<'_>,
@@ -41,78 +51,37 @@ impl Shard {
         let mut account = self.speakers_of(person);
         account.sleep = match asked.room.is_empty() {
             true => None,
-            false => Some(self.new_sleep(person, asked, edit.times.stamp)?),
+            false => Some(new_sleep(view, orders, person, asked, edit.times.stamp)?),
         };
-        self.speakers.put(person, account);
+        self.put(person, account);
         Ok(())
     }
 
     /// Does nothing unless the timer is due, since it may have been changed after the leader looked.
-    pub(super) fn end_sleep(&mut self, person: PersonId, edit: &mut Edit<'_>) {
+    pub(super) fn end_sleep(
+        &mut self,
+        cx: &mut dyn Context,
+        person: PersonId,
+        edit: &mut Edit<'_>,
+    ) {
         let now = edit.times.stamp;
-        let Some(at) = self.sleep_ends_at(person, now).filter(|at| *at <= now + AHEAD_MAX) else {
+        let Some(at) = self.sleep_ends_at(cx, person, now).filter(|at| *at <= now + AHEAD_MAX)
+        else {
             return;
         };
         let mut account = self.speakers_of(person);
         let Some(timer) = account.sleep.take() else { return };
-        let sounding = self.room_of_sleep(&timer).filter(|room| room.is_sounding());
+        let sounding = room_of_sleep(cx, &timer).filter(|room| room.is_sounding());
         let code = sounding.filter(|_| now <= at + PATIENCE).map(|room| room.code().clone());
         if let Some(code) = code {
             let times = Times { audible: at.max(now), ..edit.times };
             // Somebody who has lost the right to pause still wants their own speakers quiet.
-            if timer.mutes || self.pause_for_sleep(person, &code, times, edit).is_err() {
+            if timer.mutes || pause_for_sleep(cx, person, &code, times, edit).is_err() {
                 let playing = account.speakers.iter_mut().filter(|it| self.plays_room(it, &code));
                 playing.for_each(|speaker| speaker.muted = true);
             }
         }
-        self.speakers.put(person, account);
-    }
-
-    fn new_sleep(
-        &self,
-        person: PersonId,
-        asked: &SetSleepRequest,
-        now: SharedTime,
-    ) -> Result<SleepTimer, Rejection> {
-        let code = self.entered_room(Some(person), &asked.room)?;
-        if asked.after_secs > AFTER_SECS_MAX {
-            return Err(Rejection::other(ErrorCode::Invalid, "a sleep timer runs a day at most"));
-        }
-        if !asked.mutes {
-            self.expect_may_pause(person, &code, now)?;
-        }
-        Ok(SleepTimer {
-            room: code.to_string(),
-            at_ms: now.as_millis() + 1000 * i64::from(asked.after_secs),
-            after_song: asked.after_secs == 0,
-            mutes: asked.mutes,
-        })
-    }
-
-    fn pause_for_sleep(
-        &mut self,
-        person: PersonId,
-        code: &RoomCode,
-        times: Times,
-        edit: &mut Edit<'_>,
-    ) -> Result<(), Rejection> {
-        let author = self.expect_may_pause(person, code, times.audible)?;
-        let events = self.edit(code, &PAUSE, &author, times)?;
-        if !events.is_empty() {
-            edit.applied.events.push((code.clone(), events));
-        }
-        Ok(())
-    }
-
-    fn expect_may_pause(
-        &self,
-        id: PersonId,
-        code: &RoomCode,
-        at: SharedTime,
-    ) -> Result<Author, Denial> {
-        let person = self.people.get(id).ok_or(Denial::PersonUnknown)?;
-        self.may(Some(person), &person.author, code, &PAUSE, at)?;
-        Ok(person.author.clone())
+        self.put(person, account);
     }
 
     /// A bridge plays its own room without being sent there.
@@ -120,10 +89,59 @@ impl Shard {
         if speaker.is_wanted() {
             return speaker.room == code.as_str();
         }
-        self.speakers.house.get(&speaker.house).is_some_and(|it| it.bridged_room == code.as_str())
+        self.house.get(&speaker.house).is_some_and(|it| it.bridged_room == code.as_str())
     }
+}
 
-    fn room_of_sleep(&self, timer: &SleepTimer) -> Option<&Room> {
-        self.room(&RoomCode::parse(&timer.room).ok()?).map(AsRef::as_ref)
+fn new_sleep(
+    view: View<'_>,
+    orders: &RoomOrders,
+    person: PersonId,
+    asked: &SetSleepRequest,
+    now: SharedTime,
+) -> Result<SleepTimer, Rejection> {
+    let code = view.entered_room(Some(person), &asked.room)?;
+    if asked.after_secs > AFTER_SECS_MAX {
+        return Err(Rejection::other(ErrorCode::Invalid, "a sleep timer runs a day at most"));
     }
+    if !asked.mutes {
+        expect_may_pause(view, orders, person, &code, now)?;
+    }
+    Ok(SleepTimer {
+        room: code.to_string(),
+        at_ms: now.as_millis() + 1000 * i64::from(asked.after_secs),
+        after_song: asked.after_secs == 0,
+        mutes: asked.mutes,
+    })
+}
+
+fn pause_for_sleep(
+    cx: &mut dyn Context,
+    person: PersonId,
+    code: &RoomCode,
+    times: Times,
+    edit: &mut Edit<'_>,
+) -> Result<(), Rejection> {
+    let author = expect_may_pause(cx.view(), cx.orders(), person, code, times.audible)?;
+    let events = cx.edit(code, &PAUSE, &author, times)?;
+    if !events.is_empty() {
+        edit.applied.events.push((code.clone(), events));
+    }
+    Ok(())
+}
+
+fn expect_may_pause(
+    view: View<'_>,
+    orders: &RoomOrders,
+    id: PersonId,
+    code: &RoomCode,
+    at: SharedTime,
+) -> Result<Author, Denial> {
+    let person = view.people.get(id).ok_or(Denial::PersonUnknown)?;
+    view.may(orders, Some(person), &person.author, code, &PAUSE, at)?;
+    Ok(person.author.clone())
+}
+
+fn room_of_sleep<'a>(core: &'a Core, timer: &SleepTimer) -> Option<&'a Room> {
+    core.room(&RoomCode::parse(&timer.room).ok()?).map(AsRef::as_ref)
 }

@@ -5,14 +5,15 @@ use crate::error_code::ErrorCode;
 use crate::ids::PersonId;
 use crate::library::{Item, ItemId};
 use crate::people::Kind;
-use crate::shard::Shard;
-use crate::shard::answers::Answer;
+use crate::shard::contexts::CoreEditor;
+use crate::shard::library::Catalog;
 use crate::wire::log::v1 as log;
 
-impl Shard {
+impl Catalog<'_> {
     /// The song keeps its id, its tags and its restrictions. Plays reach it through the alias.
-    pub(super) fn merge_upload(&mut self, merge: &log::MergeUpload) -> Result<Answer, Rejection> {
-        let item = |id: ItemId| self.library.item(id).ok_or_else(|| Rejection::item_unknown(&id));
+    pub(super) fn merge_upload(&mut self, merge: &log::MergeUpload) -> Result<(), Rejection> {
+        let item =
+            |id: ItemId| self.core.library.item(id).ok_or_else(|| Rejection::item_unknown(&id));
         let upload = item(ItemId(merge.upload))?;
         let song = item(ItemId(merge.song))?;
         let is_current = song.details().file_version() == merge.file_version;
@@ -22,12 +23,12 @@ impl Shard {
         }
         let keep = song.id;
         let drop = upload.id;
-        self.redirect_entries(keep, drop);
-        self.merge_likes(keep, drop);
-        self.delete_item(drop);
-        self.library.item_aliases.insert(drop, keep);
-        self.library.positions.merge(keep, drop);
-        Ok(Answer::default())
+        self.playlists.redirect_entries(&mut CoreEditor(self.core), keep, drop);
+        self.playlists.merge_likes(&mut CoreEditor(self.core), keep, drop);
+        self.core.delete_item(drop);
+        self.core.library.item_aliases.insert(drop, keep);
+        self.core.library.positions.merge(keep, drop);
+        Ok(())
     }
 
     /// A shared upload or an episode is meant to outlast any folder, so it stays.
@@ -35,10 +36,10 @@ impl Shard {
         let is_plain = upload.source.is_none()
             && upload.is_hidden
             && upload.regions.is_empty()
-            && !self.library.is_spoken(upload.id);
+            && !self.core.library.is_spoken(upload.id);
         let is_listed = song.source.is_some() && !song.is_hidden && !song.is_missing;
-        let has_copy = song.current_track().is_some_and(|track| !self.is_lost(&track));
-        let holds = self.library.holds.range((upload.id, None)..).map(|(key, _)| *key);
+        let has_copy = song.current_track().is_some_and(|track| !self.core.is_lost(&track));
+        let holds = self.core.library.holds.range((upload.id, None)..).map(|(key, _)| *key);
         let mut holds = holds.take_while(|(item, _)| *item == upload.id);
         is_plain
             && is_listed
@@ -48,8 +49,8 @@ impl Shard {
 
     /// Whether somebody whose playlists or likes name the upload can play the song instead. Guests get theirs from rooms.
     fn keeps_access(&self, holder: Option<PersonId>, song: &Item) -> bool {
-        let person = holder.and_then(|id| self.people.get(id));
+        let person = holder.and_then(|id| self.core.people.get(id));
         person.is_some_and(|it| it.kind == Kind::Guest)
-            || self.viewer(holder, false, None).sees(song)
+            || self.view().viewer(holder, false, None).sees(song)
     }
 }

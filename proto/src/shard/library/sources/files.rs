@@ -3,29 +3,30 @@
 use std::collections::BTreeSet;
 
 use crate::library::{Item, ItemId, Regions, SourceId};
-use crate::shard::Shard;
+use crate::shard::contexts::CoreEditor;
+use crate::shard::library::Catalog;
 use crate::wire::log::v1::CopyState;
 
-impl Shard {
+impl Catalog<'_> {
     /// Updates an item with the file that a scan has matched to it.
     pub(super) fn follow_file(&mut self, id: ItemId, found: &Item) {
-        let Some(old) = self.library.item(id).filter(|it| it.source.is_some()).cloned() else {
+        let Some(old) = self.core.library.item(id).filter(|it| it.source.is_some()).cloned() else {
             return;
         };
         let new = self.with_file(&old, found, old.source != found.source);
         if new.track.is_none() && new.copy_state == CopyState::Moved {
             self.set_aside(&old, &new);
         }
-        self.library.set_unreachable(new.id, false);
-        self.put_item(new);
+        self.core.library.set_unreachable(new.id, false);
+        self.core.put_item(new);
     }
 
     /// Makes one item, with the older id, of one that has lost its file and the one that has it now. `is_compared`: the file has the
     /// sound of the first one's copy.
     pub(super) fn merge_items(&mut self, absent: ItemId, present: ItemId, is_compared: bool) {
-        let item = |id| self.library.item(id).filter(|it| it.source.is_some()).cloned();
+        let item = |id| self.core.library.item(id).filter(|it| it.source.is_some()).cloned();
         let (Some(absent), Some(present)) = (item(absent), item(present)) else { return };
-        let is_offline = self.library.source_of(&absent).is_some_and(|it| !it.is_online);
+        let is_offline = self.core.library.source_of(&absent).is_some_and(|it| !it.is_online);
         let may_merge = absent.id != present.id && (absent.is_missing || is_compared && is_offline);
         let Some(regions) = common(&absent.regions, &present.regions).filter(|_| may_merge) else {
             return;
@@ -46,13 +47,13 @@ impl Shard {
         let keep = absent.id.min(present.id);
         let drop = absent.id.max(present.id);
         // Both get the new details first, so that the id of the old album leads to the new one.
-        self.put_item(Item { id: present.id, ..new.clone() });
-        self.put_item(new);
-        self.delete_item(drop);
-        self.library.set_unreachable(keep, false);
-        self.library.item_aliases.insert(drop, keep);
-        self.library.positions.merge(keep, drop);
-        self.merge_likes(keep, drop);
+        self.core.put_item(Item { id: present.id, ..new.clone() });
+        self.core.put_item(new);
+        self.core.delete_item(drop);
+        self.core.library.set_unreachable(keep, false);
+        self.core.library.item_aliases.insert(drop, keep);
+        self.core.library.positions.merge(keep, drop);
+        self.playlists.merge_likes(&mut CoreEditor(self.core), keep, drop);
     }
 
     fn with_file(&self, old: &Item, found: &Item, has_moved: bool) -> Item {
@@ -80,10 +81,10 @@ impl Shard {
 
     /// A source that was renamed has passed its restriction on as a whole, so its songs need not carry it.
     fn outlasts_move(&self, from: SourceId, to: Option<SourceId>) -> bool {
-        let Some(old) = self.library.source(from).filter(|it| it.is_limited()) else {
+        let Some(old) = self.core.library.source(from).filter(|it| it.is_limited()) else {
             return false;
         };
-        !to.and_then(|id| self.library.source(id)).is_some_and(|new| {
+        !to.and_then(|id| self.core.library.source(id)).is_some_and(|new| {
             new.predecessor == Some(from)
                 && (&new.accounts, &new.regions) == (&old.accounts, &old.regions)
         })
@@ -91,11 +92,13 @@ impl Shard {
 
     /// Keeps the copy of `old` as a removed song beside `new`, unless the catalog is full.
     pub(in crate::shard::library) fn set_aside(&mut self, old: &Item, new: &Item) {
-        if old.track.is_none_or(|it| self.is_lost(&it)) || self.expect_space_for(1).is_err() {
+        if old.track.is_none_or(|it| self.core.is_lost(&it))
+            || self.core.expect_space_for(1).is_err()
+        {
             return;
         }
-        let id = self.next_item_id();
-        self.put_item(Item {
+        let id = self.core.next_item_id();
+        self.core.put_item(Item {
             id,
             track: old.track,
             is_hidden: true,

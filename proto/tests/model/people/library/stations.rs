@@ -21,7 +21,7 @@ fn stations_are_stored_and_deleted_with_their_account() {
     assert_eq!(catalog.ask(OPERATOR, save("http://a/operator")), Ok(1));
 
     let bob = User::Person(PersonId([BOB; 16]));
-    assert_eq!(catalog.0.shard.stations_of(&bob).len(), 1);
+    assert_eq!(catalog.0.shard.stations().stations_of(&bob).len(), 1);
 
     catalog.0.grant(by(BOB), people_change::Kind::Forget(id(BOB)));
     let lists = catalog.0.shard.to_wire().stations;

@@ -118,7 +118,7 @@ fn a_deleted_playlist_and_its_upload_are_kept_for_30_days() {
     lists.done(BOB, add(&[0], 0));
     lists.done(BOB, DELETE);
     let from_backup = lists.0.shard.clone().refounded().expect("a state");
-    assert!(from_backup.deleted_playlist_for(&user(BOB), LIST).is_ok());
+    assert!(from_backup.playlists().deleted_playlist_for(&user(BOB), LIST).is_ok());
 
     lists.0.now_secs = 30 * DAY - 1;
     assert_eq!(lists.0.apply(forget.clone()), Outcome::Nothing);

@@ -75,7 +75,7 @@ impl<'a> Personal<'a> {
 
     /// Imported plays are stored with the ratings.
     fn add_ratings(&mut self, state: &Shard, user: &User) {
-        let ratings = state.ratings_of(user);
+        let ratings = state.playlists().ratings_of(state.core(), user);
         for subject in ratings.subjects() {
             let record = self.entry(subject);
             // The oldest encoding that has a rating decides.

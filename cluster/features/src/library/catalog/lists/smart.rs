@@ -103,7 +103,7 @@ pub(super) fn selected<'a>(
     selection: Selection,
 ) -> Option<&'a Arc<Playlist>> {
     let Selection::Playlist(id) = selection else { return None };
-    state.playlist_seen_by(viewer, id).filter(|list| list.rules.is_some())
+    state.playlists().playlist_seen_by(state.view(), viewer, id).filter(|list| list.rules.is_some())
 }
 
 impl Lists {

@@ -28,7 +28,7 @@ impl Visible {
     pub fn new(state: &Shard, viewer: &Viewer, contents: Contents) -> Self {
         let mut members = state.members(viewer, contents.within, contents.is_ordered);
         let playlist = match contents.within {
-            Selection::Playlist(id) => state.playlist_seen_by(viewer, id),
+            Selection::Playlist(id) => state.playlists().playlist_seen_by(state.view(), viewer, id),
             _ => None,
         };
         // A playlist may have uploads that were never shared.

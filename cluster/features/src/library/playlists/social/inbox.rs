@@ -22,7 +22,8 @@ const VERSION_SECS: i64 = 600;
 pub(super) fn page(reader: &Reader, known: &str, now_unix: i64) -> InboxPage {
     let (state, inbox) = (&reader.state, reader.state.playlists().inbox(&reader.user));
     let open = inbox.invitations.iter().filter(|it| {
-        inbox.dismissed_up_to(&it.id()) == 0 && state.is_invitation_open(&reader.user, it, now_unix)
+        inbox.dismissed_up_to(&it.id()) == 0
+            && state.playlists().is_invitation_open(state.view(), &reader.user, it, now_unix)
     });
     let mut items: Vec<_> = open.filter_map(|it| invitation(reader, it)).collect();
     let (revision, library) = (state.playlists().revision(), state.library());
@@ -48,7 +49,8 @@ fn invitation(reader: &Reader, it: &StoredInvitation) -> Option<InboxItem> {
     let state = &reader.state;
     let row = match Selection::parse(&it.target) {
         Some(Selection::Playlist(id)) => {
-            let list = state.playlist_for(&User::parse(&it.sender)?, id).ok()?;
+            let list =
+                state.playlists().playlist_for(state.view(), &User::parse(&it.sender)?, id).ok()?;
             reader.playlist_row(list)
         }
         _ => Row {

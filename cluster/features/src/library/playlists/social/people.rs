@@ -36,7 +36,7 @@ pub(super) fn find(
     let people = page.map(|(_, _, user)| {
         let invited = state.playlists().inbox(user).invitations.iter().any(|it| {
             (&it.sender, Some(&it.target), it.granted) == (&caller, target.as_ref(), false)
-                && state.is_invitation_open(user, it, now_unix)
+                && state.playlists().is_invitation_open(state.view(), user, it, now_unix)
         });
         wire::PersonCard { invited, ..card(reader, user) }
     });

@@ -8,8 +8,10 @@ use crate::ids::EntryId;
 use crate::library::{Cursor, ItemId};
 use crate::order::{Order, Row, RowId};
 use crate::room::Room;
-use crate::shard::Shard;
-use crate::shard::features::orders::songs::Readiness;
+use crate::shard::Core;
+use crate::shard::features::View;
+use crate::shard::features::orders::albums;
+use crate::shard::features::orders::songs::{self, Readiness};
 use crate::time::Flicks;
 
 /// The queue that a room should have behind its current song.
@@ -34,18 +36,18 @@ pub(super) struct Planned {
 type Queued<'a> = BTreeMap<RowId, Vec<&'a Entry>>;
 
 impl Plan {
-    pub fn of(shard: &Shard, order: &Order, room: &Room, waiting: &[Entry]) -> Self {
+    pub fn of(view: View<'_>, order: &Order, room: &Room, waiting: &[Entry]) -> Self {
         let mut plan = Self::default();
         let mut queued = Queued::new();
         for entry in waiting.iter().rev() {
             order.row_of(entry.id).inspect(|row| queued.entry(*row).or_default().push(entry));
         }
-        plan.add_section(shard, room, &mut queued, &mut order.requests.iter().cloned());
-        plan.add_section(shard, room, &mut queued, &mut order.list_rows(Cursor::READY_ENTRIES_MAX));
-        plan.add_section(shard, room, &mut queued, &mut order.picks.iter().cloned());
+        plan.add_section(view, room, &mut queued, &mut order.requests.iter().cloned());
+        plan.add_section(view, room, &mut queued, &mut order.list_rows(Cursor::READY_ENTRIES_MAX));
+        plan.add_section(view, room, &mut queued, &mut order.picks.iter().cloned());
         plan.drop_repetitions(order);
         for Planned { row, song, .. } in plan.rows.iter_mut().filter(|it| it.entry.is_none()) {
-            *song = shard.levelled(song.clone(), row, order, room);
+            *song = albums::levelled(view.core, song.clone(), row, order, room);
         }
         plan.reuse(waiting);
         plan
@@ -54,7 +56,7 @@ impl Plan {
     /// Each section has half an hour ready, so the list is there when requests are taken back.
     fn add_section(
         &mut self,
-        shard: &Shard,
+        view: View<'_>,
         room: &Room,
         queued: &mut Queued<'_>,
         rows: &mut dyn Iterator<Item = Row>,
@@ -68,10 +70,10 @@ impl Plan {
                 return;
             }
             let entry = queued.get_mut(&row.id).and_then(Vec::pop);
-            let entry = entry.filter(|entry| !is_outdated(shard, &row, entry));
+            let entry = entry.filter(|entry| !is_outdated(view.core, &row, entry));
             let readiness = match entry {
                 Some(entry) => Readiness::Ready(entry.song.clone()),
-                None if is_near || row.track.is_some() => shard.readiness(&row, room),
+                None if is_near || row.track.is_some() => songs::readiness(view, &row, room),
                 None => continue,
             };
             match readiness {
@@ -83,7 +85,7 @@ impl Plan {
                     }
                 }
                 Readiness::Uncopied(id) => {
-                    let millis = shard.library.item(id).map_or(0, |it| it.details().length_ms);
+                    let millis = view.library.item(id).map_or(0, |it| it.details().length_ms);
                     length += Flicks::from_millis(millis.into());
                     count += 1;
                     has_gap = true;
@@ -119,8 +121,8 @@ impl Plan {
 }
 
 /// Whether the file of a song that was queued ahead has changed since.
-fn is_outdated(shard: &Shard, row: &Row, entry: &Entry) -> bool {
-    let item = row.item.filter(|_| row.track.is_none()).and_then(|id| shard.library.item(id));
+fn is_outdated(core: &Core, row: &Row, entry: &Entry) -> bool {
+    let item = row.item.filter(|_| row.track.is_none()).and_then(|id| core.library.item(id));
     item.is_some_and(|it| {
         it.current_track() != Some(entry.track) && !it.is_missing && it.edition() != 0
     })

@@ -6,27 +6,30 @@ use crate::event::{Entry, EventKind};
 use crate::level::FeatureLevel;
 use crate::library::ItemId;
 use crate::order::Row;
+use crate::shard::features::orders::songs;
 use crate::wire::log::v1::Placement;
 
 impl Update<'_> {
     /// Runs in every update, since an undone clear or an excerpt that was on its way can bring such songs back.
     pub(super) fn drop_withheld(&mut self) {
-        let Some(scope) = self.shard.guest_scope(self.act.code) else { return };
+        let Some(scope) = self.cx.view().guest_access.guest_scope(self.cx, self.act.code) else {
+            return;
+        };
         let queue = self.queue();
-        let shard = &*self.shard;
+        let view = self.cx.view();
         let order = &mut self.order;
-        let is_outside = |id: ItemId| shard.library.item(id).is_some_and(|it| !scope.includes(it));
+        let is_outside = |id: ItemId| view.library.item(id).is_some_and(|it| !scope.includes(it));
         let is_automatic = order.list.as_ref().is_some_and(|list| list.is_automatic());
         let is_withheld = |row: &Row| match row.id.key() {
             Some(_) => (is_automatic || row.is_automatic) && row.item.is_some_and(is_outside),
             None if row.placement != Placement::Pick && !row.is_automatic => false,
             None => match row.track {
-                Some(track) => shard.is_track_outside(&scope, track),
+                Some(track) => view.is_track_outside(&scope, track),
                 None => row.is_automatic && row.item.is_some_and(is_outside),
             },
         };
         let has_withheld_row = |entry: &&Entry| {
-            shard.library.items_of(entry.track).any(|item| !scope.includes(item))
+            view.library.items_of(entry.track).any(|item| !scope.includes(item))
                 && order
                     .row_of(entry.id)
                     .and_then(|id| order.row(id))
@@ -37,10 +40,10 @@ impl Update<'_> {
             order.current.take_if(|row| is_withheld(row)).is_some() && !order.is_switching();
         // A song that was skipped sounds on until the next one is copied.
         let was_skipped = |entry: &Entry| {
-            let is_its_row = |row: &&Row| shard.track_of(row) == Some(entry.track);
+            let is_its_row = |row: &&Row| songs::track_of(view.core, row) == Some(entry.track);
             order.is_switching() && order.history.iter().filter(is_its_row).any(is_withheld)
         };
-        let cuts_skipped = shard.level >= FeatureLevel::TRUST;
+        let cuts_skipped = view.level >= FeatureLevel::TRUST;
         // The current one goes last, so that none of the others begins.
         removed.extend(queue.first().filter(|it| is_heard || cuts_skipped && was_skipped(it)));
         order.requests.retain(|row| !row.is_automatic || !is_withheld(row));

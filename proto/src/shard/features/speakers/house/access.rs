@@ -7,23 +7,35 @@ use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::ids::{DeviceId, PersonId, RoomCode, TrackId};
 use crate::room::Room;
-use crate::shard::Shard;
+use crate::shard::Core;
+use crate::speakers::Speakers;
 use crate::speakers::house::House;
 use crate::wire::log::v1::StoredHouseSpeaker;
 use crate::wire::v1::Speaker;
 
-impl Shard {
+impl Speakers {
     /// The room that a borrowed speaker may hear now, and its borrower. `run` counts only with the speaker's own login.
     #[doc(hidden)]
-    pub fn borrowed_room(&self, device: DeviceId, run: &str) -> Option<(RoomCode, &Author)> {
-        self.loan_in_force(self.record_of_run(&device.0, run)?)
+    pub fn borrowed_room<'a>(
+        &self,
+        core: &'a Core,
+        device: DeviceId,
+        run: &str,
+    ) -> Option<(RoomCode, &'a Author)> {
+        self.loan_in_force(core, self.record_of_run(core, &device.0, run)?)
     }
 
     /// The room that a speaker knows by an alias, from its current or its last loan. This admits
     /// to nothing: [`Self::borrowed_room`] does.
     #[doc(hidden)]
-    pub fn aliased_room(&self, device: DeviceId, run: &str, alias: &RoomCode) -> Option<RoomCode> {
-        let record = self.record_of_run(&device.0, run)?;
+    pub fn aliased_room(
+        &self,
+        core: &Core,
+        device: DeviceId,
+        run: &str,
+        alias: &RoomCode,
+    ) -> Option<RoomCode> {
+        let record = self.record_of_run(core, &device.0, run)?;
         let mut loans = record.loan.iter().chain(&record.last_loan);
         let loan = loans.find(|loan| loan.alias(&record.id) == *alias)?;
         RoomCode::parse(&loan.room).ok()
@@ -31,41 +43,54 @@ impl Shard {
 
     /// Whether a track is in the room that a borrowed speaker may hear now.
     #[doc(hidden)]
-    pub fn may_borrowed_hear(&self, device: DeviceId, run: &str, track: TrackId) -> bool {
-        let room = self.borrowed_room(device, run);
-        room.is_some_and(|(code, _)| self.uses.entries_in(track, &code) > 0)
+    pub fn may_borrowed_hear(
+        &self,
+        core: &Core,
+        device: DeviceId,
+        run: &str,
+        track: TrackId,
+    ) -> bool {
+        let room = self.borrowed_room(core, device, run);
+        room.is_some_and(|(code, _)| core.uses.entries_in(track, &code) > 0)
     }
 
     /// The last loan of a speaker for a room that began by `at_ms`: its borrower, and its shared time in ms. It may have ended,
     /// because the final plays arrive after that.
     #[doc(hidden)]
-    pub fn borrowed_time(
+    pub fn borrowed_time<'a>(
         &self,
+        core: &'a Core,
         device: DeviceId,
         run: &str,
         room: &RoomCode,
         at_ms: i64,
-    ) -> Option<(&Author, Range<i64>)> {
-        let record = self.record_of_run(&device.0, run)?;
+    ) -> Option<(&'a Author, Range<i64>)> {
+        let record = self.record_of_run(core, &device.0, run)?;
         let current = record.loan.iter().map(|loan| (loan, i64::MAX));
         let mut loans = current.chain(record.last_loan.iter().map(|loan| (loan, loan.until_ms)));
         let (loan, until_ms) =
             loans.find(|(loan, _)| loan.room == room.as_str() && loan.from_ms <= at_ms)?;
-        Some((&self.people.get(loan.borrower())?.author, loan.from_ms..until_ms))
+        Some((&core.people.get(loan.borrower())?.author, loan.from_ms..until_ms))
     }
 
     /// Whether a house speaker is borrowed by somebody who may still use it.
     #[doc(hidden)]
-    pub fn is_lent(&self, id: &str) -> bool {
-        self.speakers.house.get(id).is_some_and(|record| self.loan_in_force(record).is_some())
+    pub fn is_lent(&self, core: &Core, id: &str) -> bool {
+        self.house.get(id).is_some_and(|record| self.loan_in_force(core, record).is_some())
     }
 
     /// In whose list the speaker is that a person names from a login. Only a borrowed speaker's own login finds it by its run.
     #[doc(hidden)]
-    pub fn speaker_holder(&self, person: PersonId, device: &[u8], speaker: &str) -> PersonId {
+    pub fn speaker_holder(
+        &self,
+        core: &Core,
+        person: PersonId,
+        device: &[u8],
+        speaker: &str,
+    ) -> PersonId {
         let record = match House::is_id(speaker) {
             true => self.usable_speaker(person, speaker).ok(),
-            false => self.record_of_run(device, speaker),
+            false => self.record_of_run(core, device, speaker),
         };
         record.map_or(person, StoredHouseSpeaker::holder)
     }
@@ -73,7 +98,7 @@ impl Shard {
     /// The id of the house speaker that a person names, by that id or by a run in their own list.
     #[doc(hidden)]
     pub fn house_id(&self, person: PersonId, speaker: &str) -> Option<String> {
-        let listed = self.speakers.of(person).and_then(|account| account.get(speaker));
+        let listed = self.of(person).and_then(|account| account.get(speaker));
         let id = listed.map_or(speaker, |listed| listed.house.as_str());
         House::is_id(id).then(|| id.to_owned())
     }
@@ -85,13 +110,13 @@ impl Shard {
         id: &str,
     ) -> Result<&StoredHouseSpeaker, Rejection> {
         let message = "this speaker is not shared with you (any more); ask its owner";
-        let record = self.speakers.house.get(id).filter(|it| it.users().any(|user| user == person));
+        let record = self.house.get(id).filter(|it| it.users().any(|user| user == person));
         record.ok_or_else(|| Rejection::other(ErrorCode::NotAllowed, message))
     }
 
     /// `None`: it is not running.
     pub(super) fn house_row(&self, record: &StoredHouseSpeaker) -> Option<&Speaker> {
-        let row = self.speakers.of(record.holder())?.get(&record.run)?;
+        let row = self.of(record.holder())?.get(&record.run)?;
         (row.house == record.id).then_some(row)
     }
 
@@ -102,33 +127,51 @@ impl Shard {
     }
 
     /// The room in which it sounds, or is about to.
-    pub(super) fn room_played_by(&self, record: &StoredHouseSpeaker) -> Option<&Room> {
+    pub(super) fn room_played_by<'a>(
+        &self,
+        core: &'a Core,
+        record: &StoredHouseSpeaker,
+    ) -> Option<&'a Room> {
         let row = self.house_row(record)?;
         let code = if row.is_wanted() { &row.room } else { &record.bridged_room };
-        let code = self.entered_room(Some(record.holder()), code).ok()?;
-        self.room(&code).map(AsRef::as_ref)
+        let code = core.entered_room(Some(record.holder()), code).ok()?;
+        core.room(&code).map(AsRef::as_ref)
     }
 
     /// Whether a person would interrupt somebody else by taking it.
-    pub(super) fn is_busy_for(&self, person: PersonId, record: &StoredHouseSpeaker) -> bool {
+    pub(super) fn is_busy_for(
+        &self,
+        core: &Core,
+        person: PersonId,
+        record: &StoredHouseSpeaker,
+    ) -> bool {
         let is_asked = self.house_row(record).is_some_and(|row| !row.asked_room.is_empty());
         record.holder() != person
-            && self.room_played_by(record).is_some_and(|room| is_asked || room.is_sounding())
+            && self.room_played_by(core, record).is_some_and(|room| is_asked || room.is_sounding())
     }
 
-    pub(super) fn record_of_run(&self, device: &[u8], run: &str) -> Option<&StoredHouseSpeaker> {
-        let owner = self.people.of_device(DeviceId::from_wire(device).ok()?)?;
-        let mut usable = self.speakers.house.usable_by(owner.id);
+    pub(super) fn record_of_run(
+        &self,
+        core: &Core,
+        device: &[u8],
+        run: &str,
+    ) -> Option<&StoredHouseSpeaker> {
+        let owner = core.people.of_device(DeviceId::from_wire(device).ok()?)?;
+        let mut usable = self.house.usable_by(owner.id);
         usable.find(|record| record.run == run && record.device == device)
     }
 
     /// A loan ends with its borrower's last login or access to the room, and with the speaker's own login.
-    fn loan_in_force(&self, record: &StoredHouseSpeaker) -> Option<(RoomCode, &Author)> {
+    fn loan_in_force<'a>(
+        &self,
+        core: &'a Core,
+        record: &StoredHouseSpeaker,
+    ) -> Option<(RoomCode, &'a Author)> {
         let loan = record.loan.as_ref()?;
-        self.people.of_device(DeviceId::from_wire(&record.device).ok()?)?;
+        core.people.of_device(DeviceId::from_wire(&record.device).ok()?)?;
         self.house_row(record).filter(|row| row.room == loan.room)?;
-        let borrower = self.people.get(loan.borrower()).filter(|it| !it.devices.is_empty())?;
-        let room = self.entered_room(Some(borrower.id), &loan.room).ok()?;
+        let borrower = core.people.get(loan.borrower()).filter(|it| !it.devices.is_empty())?;
+        let room = core.entered_room(Some(borrower.id), &loan.room).ok()?;
         Some((room, &borrower.author))
     }
 }

@@ -1,43 +1,44 @@
 //! How a running house speaker lists itself.
 
+use super::restore_speaker;
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode, device_label};
-use crate::shard::Shard;
-use crate::shard::features::speakers::Edit;
-use crate::speakers::SPEAKERS_MAX;
+use crate::shard::features::speakers::{Context, Edit, new_speaker};
 use crate::speakers::house::House;
+use crate::speakers::{SPEAKERS_MAX, Speakers};
 use crate::wire::log::v1::StoredHouseSpeaker;
 use crate::wire::log::v1::speakers_change::Kind;
 use crate::wire::v1::{AttachSpeakerRequest, Speaker};
 
-impl Shard {
+impl Speakers {
     /// A borrowed speaker stays where it is. This is also how it gets home once its borrower has lost the room or the right.
     pub(in crate::shard::features::speakers) fn attach_in_house(
         &mut self,
+        cx: &mut dyn Context,
         owner: PersonId,
         device: &[u8],
         attach: &AttachSpeakerRequest,
         edit: &mut Edit<'_>,
     ) -> Result<(), Rejection> {
-        let mut new = self.new_speaker(owner, device, attach, edit.now_ms())?;
+        let mut new = new_speaker(cx, owner, device, attach, edit.now_ms())?;
         new.is_bridge = !attach.bridged_room.is_empty();
         if new.is_bridge {
             // The bridges of two machines have the same default name.
             let unnamed = AttachSpeakerRequest { name: String::new(), ..attach.clone() };
-            let login = self.new_speaker(owner, device, &unnamed, 0)?.name;
+            let login = new_speaker(cx, owner, device, &unnamed, 0)?.name;
             new.name = device_label(&format!("{login} {}", attach.name));
         }
         new.house = House::id_for(owner, &new.name);
-        let known = self.speakers.house.get(&new.house).cloned();
+        let known = self.house.get(&new.house).cloned();
         let is_same_run = known.as_ref().is_some_and(|it| it.run == new.id && it.device == device);
-        if is_same_run && self.is_lent(&new.house) {
+        if is_same_run && self.is_lent(cx, &new.house) {
             return Ok(());
         }
         if !attach.room.is_empty() {
-            new.room = self.entered_room(Some(owner), &attach.room)?.to_string();
+            new.room = cx.entered_room(Some(owner), &attach.room)?.to_string();
         }
         if new.is_bridge {
             RoomCode::parse(&attach.bridged_room).map_err(Malformed::from)?;
@@ -47,8 +48,10 @@ impl Shard {
         }
         self.speakers_with(owner, new.clone())?;
         match known {
-            Some(record) if is_same_run && record.loan.is_some() => self.give_back(record, edit),
-            Some(record) if !is_same_run => self.end_speaker_run(record, edit),
+            Some(record) if is_same_run && record.loan.is_some() => {
+                self.give_back(cx, record, edit)
+            }
+            Some(record) if !is_same_run => self.end_speaker_run(cx, record, edit),
             Some(_) => {}
             None => self.make_space_in_house(owner)?,
         }
@@ -59,27 +62,28 @@ impl Shard {
             run: new.id.clone(),
             device: device.to_vec(),
             bridged_room: attach.bridged_room.clone(),
-            ..self.speakers.house.get(&new.house).cloned().unwrap_or_default()
+            ..self.house.get(&new.house).cloned().unwrap_or_default()
         };
         if attach.room.is_empty() {
-            self.list_without_room(&mut record, new, edit);
+            self.list_without_room(cx, &mut record, new, edit);
         } else {
             let house = new.house.clone();
             let mut account = self.speakers_of(owner);
             self.attach(&mut account, new, attach.revision)?;
             account.expect_mut(&attach.speaker)?.house = house;
-            self.store_speakers(owner, account, &Kind::Attach(attach.clone()), edit);
+            self.store_speakers(cx, owner, account, &Kind::Attach(attach.clone()), edit);
         }
         record.before_loan = None;
-        self.speakers.put_house(record);
+        self.put_house(record);
         // The cap may have silenced a speaker that this one's owner has borrowed.
-        self.release_unused(owner, edit);
+        self.release_unused(cx, owner, edit);
         Ok(())
     }
 
     /// A speaker that names no room stays in the one that it was sent to, if it can.
     fn list_without_room(
         &mut self,
+        cx: &mut dyn Context,
         record: &mut StoredHouseSpeaker,
         new: Speaker,
         edit: &mut Edit<'_>,
@@ -90,39 +94,44 @@ impl Shard {
             Some(listed) => Speaker { house: new.house, ..listed.clone() },
             None => {
                 let mut row = new;
-                self.restore_speaker(record, &mut row, edit.now_ms());
+                restore_speaker(cx, record, &mut row, edit.now_ms());
                 row
             }
         };
         // A bridge whose own room was closed makes the next one its own.
-        if row.room == record.bridged_room || self.entered_room(Some(owner), &row.room).is_err() {
+        if row.room == record.bridged_room || cx.entered_room(Some(owner), &row.room).is_err() {
             row.leave_room(edit.now_ms());
         }
         account.put(row);
-        self.store_moved(owner, account, edit);
+        self.store_moved(cx, owner, account, edit);
     }
 
     /// A new run replaces the last one. That stays an ordinary speaker of its owner, since it may still be alive.
-    fn end_speaker_run(&mut self, mut record: StoredHouseSpeaker, edit: &mut Edit<'_>) {
+    fn end_speaker_run(
+        &mut self,
+        cx: &mut dyn Context,
+        mut record: StoredHouseSpeaker,
+        edit: &mut Edit<'_>,
+    ) {
         let holder = record.holder();
         match self.house_row(&record).cloned() {
-            Some(row) if row.is_borrowed => self.unlist_speaker(holder, &row.id, edit),
+            Some(row) if row.is_borrowed => self.unlist_speaker(cx, holder, &row.id, edit),
             Some(row) => {
                 let mut account = self.speakers_of(holder);
                 account.put(Speaker { house: String::new(), ..row });
-                self.speakers.put(holder, account);
+                self.put(holder, account);
             }
             None => {}
         }
         record.loan = None;
         record.last_loan = None;
         record.before_loan = None;
-        self.speakers.put_house(record);
+        self.put_house(record);
     }
 
     /// At the limit, a speaker that is neither running nor shared is forgotten.
     fn make_space_in_house(&mut self, owner: PersonId) -> Result<(), Denial> {
-        let usable = self.speakers.house.usable_by(owner);
+        let usable = self.house.usable_by(owner);
         let own: Vec<_> = usable.filter(|record| record.owner_id() == owner).collect();
         if own.len() < SPEAKERS_MAX {
             return Ok(());
@@ -130,7 +139,7 @@ impl Shard {
         let unused =
             own.iter().find(|it| it.shared_with.is_empty() && self.house_row(it).is_none());
         let id = unused.ok_or(Denial::Full("shared speakers", SPEAKERS_MAX))?.id.clone();
-        self.speakers.remove_house(&id);
+        self.remove_house(&id);
         Ok(())
     }
 }

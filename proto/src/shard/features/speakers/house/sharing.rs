@@ -7,8 +7,9 @@ use crate::error_code::ErrorCode;
 use crate::event::Event;
 use crate::ids::{DeviceId, InviteId, PersonId, RoomCode};
 use crate::people::Purpose;
-use crate::shard::features::speakers::Edit;
-use crate::shard::{Applied, Outcome, Shard, Times};
+use crate::shard::features::speakers::{Context, Edit};
+use crate::shard::{Applied, Core, Outcome, Times};
+use crate::speakers::Speakers;
 use crate::wire::log::v1::{ShareSpeaker, StoredHouseSpeaker};
 
 /// The most accounts, and the most open invites, that one speaker is shared with.
@@ -16,10 +17,11 @@ const SHARES_MAX: usize = 32;
 /// The most house speakers in one person's list, which every watch returns.
 const USABLE_MAX: usize = 100;
 
-impl Shard {
+impl Speakers {
     /// Its owner shares a speaker and withdraws that. Anybody may give up their own share.
     pub(in crate::shard::features::speakers) fn share_speaker(
         &mut self,
+        cx: &mut dyn Context,
         by: PersonId,
         share: &ShareSpeaker,
         edit: &mut Edit<'_>,
@@ -32,7 +34,7 @@ impl Shard {
             let message = "only its owner decides who may use this speaker";
             return Err(Rejection::other(ErrorCode::NotAllowed, message));
         }
-        record.invites.retain(|id| self.is_open_to_register(id, edit.times));
+        record.invites.retain(|id| is_open_to_register(cx, id, edit.times));
         match (person, invite) {
             (None, None) if share.withdraw => {
                 record.shared_with.clear();
@@ -42,105 +44,113 @@ impl Shard {
                 record.shared_with.retain(|id| *id != share.person);
                 record.invites.retain(|id| *id != share.invite);
             }
-            (Some(person), None) => self.add_speaker_user(&mut record, person)?,
-            (None, Some(_)) => self.add_speaker_invite(&mut record, &share.invite, edit.times)?,
+            (Some(person), None) => self.add_speaker_user(cx, &mut record, person)?,
+            (None, Some(_)) => add_speaker_invite(cx, &mut record, &share.invite, edit.times)?,
             _ => return Err(Malformed::Missing("either an account or an invite").into()),
         }
         let holder = record.holder();
         if record.users().any(|user| user == holder) {
-            self.speakers.put_house(record);
+            self.put_house(record);
             return Ok(());
         }
         if holder != by {
             self.note_takeover(holder, &record.name, by, edit);
         }
-        self.give_back(record, edit);
+        self.give_back(cx, record, edit);
         Ok(())
     }
 
     /// Gives the account that a device has just registered the speakers that its invite promised.
-    pub(in crate::shard) fn share_with_invited(&mut self, invite: InviteId, device: DeviceId) {
-        let Some(person) = self.people.of_device(device).map(|person| person.id) else { return };
+    pub(in crate::shard) fn share_with_invited(
+        &mut self,
+        core: &Core,
+        invite: InviteId,
+        device: DeviceId,
+    ) {
+        let Some(person) = core.people.of_device(device).map(|person| person.id) else { return };
         let invite = invite.to_wire();
-        let promised = self.speakers.house.iter().filter(|record| record.invites.contains(&invite));
+        let promised = self.house.iter().filter(|record| record.invites.contains(&invite));
         for mut record in promised.cloned().collect::<Vec<_>>() {
-            if self.add_speaker_user(&mut record, person).is_ok() {
-                self.speakers.put_house(record);
+            if self.add_speaker_user(core, &mut record, person).is_ok() {
+                self.put_house(record);
             }
         }
     }
 
-    /// Erases a forgotten person's house speakers, shares and loans. Returns the events of personal rooms that lose their sound.
-    pub(in crate::shard) fn forget_in_house(
+    /// Erases a forgotten person's speakers, shares and loans. Returns the events of personal rooms that lose their sound.
+    pub(in crate::shard) fn forget(
         &mut self,
+        cx: &mut dyn Context,
         person: PersonId,
         times: Times,
     ) -> Vec<(RoomCode, Vec<Event>)> {
         let mut applied = Applied::only(Outcome::Nothing);
         let edit = &mut Edit { times, is_bridged: false, applied: &mut applied };
-        for record in self.speakers.house.usable_by(person).cloned().collect::<Vec<_>>() {
+        for record in self.house.usable_by(person).cloned().collect::<Vec<_>>() {
             if record.owner_id() == person {
-                self.unlist_speaker(record.holder(), &record.run, edit);
-                self.speakers.remove_house(&record.id);
+                self.unlist_speaker(cx, record.holder(), &record.run, edit);
+                self.remove_house(&record.id);
             } else if record.holder() == person {
-                self.give_back(record, edit);
+                self.give_back(cx, record, edit);
             }
         }
         let id = person.to_wire();
-        let named = self.speakers.house.iter().filter(|record| {
+        let named = self.house.iter().filter(|record| {
             record.shared_with.contains(&id) || record.last_loan.iter().any(|it| it.person == id)
         });
         for mut record in named.cloned().collect::<Vec<_>>() {
             record.shared_with.retain(|user| *user != id);
             record.last_loan.take_if(|loan| loan.person == id);
-            self.speakers.put_house(record);
+            self.put_house(record);
         }
+
+        self.put(person, Default::default());
         applied.events
     }
 
     fn add_speaker_user(
         &self,
+        core: &Core,
         record: &mut StoredHouseSpeaker,
         person: PersonId,
     ) -> Result<(), Denial> {
         if record.users().any(|user| user == person) {
             return Ok(());
         }
-        if self.people.get(person).is_none() || self.is_guest(person) {
+        if core.people.get(person).is_none() || core.is_guest(person) {
             return Err(Denial::PersonUnknown);
         }
         if record.shared_with.len() >= SHARES_MAX {
             return Err(Denial::Full("accounts that share a speaker", SHARES_MAX));
         }
-        if self.speakers.house.usable_by(person).count() >= USABLE_MAX {
+        if self.house.usable_by(person).count() >= USABLE_MAX {
             return Err(Denial::Full("speakers shared with one account", USABLE_MAX));
         }
         record.shared_with.push(person.to_wire());
         Ok(())
     }
+}
 
-    fn add_speaker_invite(
-        &self,
-        record: &mut StoredHouseSpeaker,
-        invite: &[u8],
-        times: Times,
-    ) -> Result<(), Denial> {
-        if !self.is_open_to_register(invite, times) {
-            return Err(Denial::InviteVoid);
-        }
-        record.invites.retain(|id| id != invite);
-        if record.invites.len() >= SHARES_MAX {
-            return Err(Denial::Full("invites that share a speaker", SHARES_MAX));
-        }
-        record.invites.push(invite.to_vec());
-        Ok(())
+fn add_speaker_invite(
+    core: &Core,
+    record: &mut StoredHouseSpeaker,
+    invite: &[u8],
+    times: Times,
+) -> Result<(), Denial> {
+    if !is_open_to_register(core, invite, times) {
+        return Err(Denial::InviteVoid);
     }
+    record.invites.retain(|id| id != invite);
+    if record.invites.len() >= SHARES_MAX {
+        return Err(Denial::Full("invites that share a speaker", SHARES_MAX));
+    }
+    record.invites.push(invite.to_vec());
+    Ok(())
+}
 
-    fn is_open_to_register(&self, id: &[u8], times: Times) -> bool {
-        let invite = InviteId::from_wire(id).ok().and_then(|id| self.people.invite(id));
-        invite.is_some_and(|invite| {
-            matches!(invite.purpose, Purpose::Account | Purpose::Operator)
-                && invite.is_open(times.aged)
-        })
-    }
+fn is_open_to_register(core: &Core, id: &[u8], times: Times) -> bool {
+    let invite = InviteId::from_wire(id).ok().and_then(|id| core.people.invite(id));
+    invite.is_some_and(|invite| {
+        matches!(invite.purpose, Purpose::Account | Purpose::Operator) && invite.is_open(times.aged)
+    })
 }

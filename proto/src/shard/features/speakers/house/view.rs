@@ -3,7 +3,8 @@
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::room::Room;
-use crate::shard::Shard;
+use crate::shard::Core;
+use crate::speakers::Speakers;
 use crate::speakers::house::person_id;
 use crate::wire::log::v1::StoredHouseSpeaker;
 use crate::wire::v1::{HouseSpeaker, Speaker, SpeakerList, Takeover};
@@ -11,17 +12,23 @@ use crate::wire::v1::{HouseSpeaker, Speaker, SpeakerList, Takeover};
 /// For this long, a device that was asleep still learns that its speaker was taken.
 const TAKEOVER_SHOWN_MS: i64 = 3_600_000;
 
-impl Shard {
+impl Speakers {
     /// The list for one running speaker, which asks with its own login. Of its borrower's list it gets only what a hand-off needs.
     #[doc(hidden)]
-    pub fn speaker_list_for(&self, person: PersonId, device: &[u8], run: &str) -> SpeakerList {
-        let record = self.record_of_run(device, run);
+    pub fn speaker_list_for(
+        &self,
+        core: &Core,
+        person: PersonId,
+        device: &[u8],
+        run: &str,
+    ) -> SpeakerList {
+        let record = self.record_of_run(core, device, run);
         let lent = record.filter(|record| record.loan.is_some());
         let Some((record, row)) = lent.and_then(|record| Some((record, self.house_row(record)?)))
         else {
-            return self.speaker_list_with(person, run);
+            return self.speaker_list_with(core, person, run);
         };
-        let whole = self.speaker_list_with(record.holder(), "");
+        let whole = self.speaker_list_with(core, record.holder(), "");
         let peers = whole.speakers.iter().filter(|it| it.sounds && it.room == row.room);
         let peers = peers.filter(|it| it.id != row.id).map(|it| Speaker {
             room: it.room.clone(),
@@ -34,13 +41,13 @@ impl Shard {
             speakers: peers.chain([row.clone()]).collect(),
             cap: whole.cap,
             room: row.room.clone(),
-            house: vec![self.house_speaker(person, record)],
+            house: vec![self.house_speaker(core, person, record)],
             takeover: None,
             sleep: None,
         };
 
         // Below this level, some nodes would not know the alias.
-        if self.level >= FeatureLevel::ALARMS
+        if core.level >= FeatureLevel::ALARMS
             && let Some(loan) = &record.loan
         {
             replace_codes(&mut list, &loan.alias(&record.id));
@@ -50,57 +57,65 @@ impl Shard {
 
     pub(in crate::shard::features::speakers) fn house_speakers(
         &self,
+        core: &Core,
         person: PersonId,
     ) -> Vec<HouseSpeaker> {
-        let usable = self.speakers.house.usable_by(person);
-        let mut shown: Vec<_> = usable.map(|record| self.house_speaker(person, record)).collect();
+        let usable = self.house.usable_by(person);
+        let mut shown: Vec<_> =
+            usable.map(|record| self.house_speaker(core, person, record)).collect();
         shown.sort_by(|one, other| one.name.cmp(&other.name));
         shown
     }
 
     pub(in crate::shard::features::speakers) fn last_takeover(
         &self,
+        core: &Core,
         person: PersonId,
     ) -> Option<Takeover> {
-        let stored = self.speakers.of(person)?.takeover.as_ref()?;
-        let by = self.people.get(person_id(&stored.by))?.name.shown.clone();
-        let is_recent = self.last_stamp.as_millis() - stored.at_ms < TAKEOVER_SHOWN_MS;
+        let stored = self.of(person)?.takeover.as_ref()?;
+        let by = core.people.get(person_id(&stored.by))?.name.shown.clone();
+        let is_recent = core.last_stamp.as_millis() - stored.at_ms < TAKEOVER_SHOWN_MS;
         is_recent.then(|| Takeover { speaker: stored.speaker.clone(), by, at_ms: stored.at_ms })
     }
 
-    pub(super) fn speaker_user_name(&self, id: PersonId) -> String {
-        self.people.get(id).map(|person| person.name.shown.clone()).unwrap_or_default()
-    }
-
-    fn house_speaker(&self, viewer: PersonId, record: &StoredHouseSpeaker) -> HouseSpeaker {
+    fn house_speaker(
+        &self,
+        core: &Core,
+        viewer: PersonId,
+        record: &StoredHouseSpeaker,
+    ) -> HouseSpeaker {
         let row = self.house_row(record);
-        let room = self.room_played_by(record);
+        let room = self.room_played_by(core, record);
         let is_own = record.owner_id() == viewer;
         let is_holder = record.holder() == viewer;
         // A room's code admits to an open room, so only those who are in it already get it.
         let is_member = |room: &&Room| {
-            self.people.get(viewer).is_some_and(|it| room.member_role(&it.author).is_some())
+            core.people.get(viewer).is_some_and(|it| room.member_role(&it.author).is_some())
         };
         let shown_room = room.filter(|room| is_holder || is_member(room));
         let users = record.users().skip(1).filter(|_| is_own);
         HouseSpeaker {
             id: record.id.clone(),
             name: record.name.clone(),
-            owner: self.speaker_user_name(record.owner_id()),
+            owner: speaker_user_name(core, record.owner_id()),
             is_own,
             is_bridge: !record.bridged_room.is_empty(),
             is_running: row.is_some(),
             is_borrowed: row.is_some_and(|row| row.is_borrowed),
-            user: room.map(|_| self.speaker_user_name(record.holder())).unwrap_or_default(),
+            user: room.map(|_| speaker_user_name(core, record.holder())).unwrap_or_default(),
             is_yours: is_holder && room.is_some(),
-            is_busy: self.is_busy_for(viewer, record),
+            is_busy: self.is_busy_for(core, viewer, record),
             is_preparing: row.is_some_and(|row| !row.asked_room.is_empty()),
             room: shown_room.map(|room| room.code().to_string()).unwrap_or_default(),
             volume: row.map_or(0, |row| row.volume),
             muted: row.is_some_and(|row| row.muted),
-            shared_with: users.map(|user| self.speaker_user_name(user)).collect(),
+            shared_with: users.map(|user| speaker_user_name(core, user)).collect(),
         }
     }
+}
+
+pub(super) fn speaker_user_name(core: &Core, id: PersonId) -> String {
+    core.people.get(id).map(|person| person.name.shown.clone()).unwrap_or_default()
 }
 
 /// Puts an alias wherever the list of a borrowed speaker names its borrower's room.

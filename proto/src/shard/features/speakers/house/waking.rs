@@ -5,7 +5,8 @@ use std::cmp::Reverse;
 use crate::command::Rejection;
 use crate::ids::{DeviceId, PersonId, RoomCode};
 use crate::room::Room;
-use crate::shard::Shard;
+use crate::shard::Core;
+use crate::speakers::Speakers;
 use crate::wire::log::v1::StoredHouseSpeaker;
 use crate::wire::v1::Speaker;
 
@@ -21,7 +22,7 @@ struct Rank {
     volunteers: bool,
 }
 
-impl Shard {
+impl Speakers {
     /// A house speaker's row, if it is running.
     ///
     /// # Errors
@@ -35,21 +36,22 @@ impl Shard {
     }
 
     /// Whether the login of a house speaker has ended, so that it cannot return by itself.
-    pub(in crate::shard) fn is_logged_out(&self, id: &str) -> bool {
-        let record = self.speakers.house.get(id);
+    pub(in crate::shard) fn is_logged_out(&self, core: &Core, id: &str) -> bool {
+        let record = self.house.get(id);
         let device = record.and_then(|record| DeviceId::from_wire(&record.device).ok());
-        device.is_none_or(|device| self.people.of_device(device).is_none())
+        device.is_none_or(|device| core.people.of_device(device).is_none())
     }
 
     /// The running speakers of an owner that a start may wake without naming them, in the order in
     /// which it tries them.
     pub(in crate::shard) fn wakeable_speakers(
         &self,
+        core: &Core,
         owner: PersonId,
         code: &RoomCode,
     ) -> impl Iterator<Item = &StoredHouseSpeaker> {
         let mut found = Vec::new();
-        for record in self.speakers.house.usable_by(owner) {
+        for record in self.house.usable_by(owner) {
             let Some(row) = self.house_row(record) else { continue };
             if record.owner_id() != owner || row.is_bridge {
                 continue;
@@ -60,7 +62,7 @@ impl Shard {
                 is_host: record.name == HOST,
                 volunteers: !row.stays_silent,
             };
-            let has_no_room = self.entered_room(Some(record.holder()), &row.room).is_err();
+            let has_no_room = core.entered_room(Some(record.holder()), &row.room).is_err();
             if rank.is_in_room || rank.is_host || has_no_room {
                 found.push((record, rank));
             }
@@ -71,32 +73,47 @@ impl Shard {
     }
 
     /// Whether a start in this room would interrupt nothing by taking a speaker.
-    pub(in crate::shard) fn is_idle(&self, record: &StoredHouseSpeaker, code: &RoomCode) -> bool {
-        let other_room = self.room_played_by(record).filter(|room| room.code() != code);
+    pub(in crate::shard) fn is_idle(
+        &self,
+        core: &Core,
+        record: &StoredHouseSpeaker,
+        code: &RoomCode,
+    ) -> bool {
+        let other_room = self.room_played_by(core, record).filter(|room| room.code() != code);
         let has_music =
-            |room: &Room| room.live().is_some() || room.queue_len_at(self.last_stamp) > 0;
+            |room: &Room| room.live().is_some() || room.queue_len_at(core.last_stamp) > 0;
         other_room.is_none_or(|room| !room.is_sounding() || !has_music(room))
     }
 
     /// Whether one of a person's speakers plays a room aloud, or is about to.
-    pub(in crate::shard) fn has_audible_speaker(&self, person: PersonId, code: &RoomCode) -> bool {
-        let mut listed = self.speakers.of(person).into_iter().flat_map(|it| &it.speakers);
+    pub(in crate::shard) fn has_audible_speaker(
+        &self,
+        core: &Core,
+        person: PersonId,
+        code: &RoomCode,
+    ) -> bool {
+        let mut listed = self.of(person).into_iter().flat_map(|it| &it.speakers);
         listed.any(|row| row.plays(code) && !row.is_silenced())
-            || self.has_house_speaker_in(person, code)
+            || self.has_house_speaker_in(core, person, code)
     }
 
     /// Whether a house speaker that a person may use plays a room aloud. Unlike a page, it is
     /// likely to be there tomorrow.
-    pub(in crate::shard) fn has_house_speaker_in(&self, person: PersonId, code: &RoomCode) -> bool {
-        self.speakers.house.usable_by(person).any(|record| {
+    pub(in crate::shard) fn has_house_speaker_in(
+        &self,
+        core: &Core,
+        person: PersonId,
+        code: &RoomCode,
+    ) -> bool {
+        self.house.usable_by(person).any(|record| {
             let is_aloud = self.house_row(record).is_some_and(|row| !row.is_silenced());
-            is_aloud && self.room_played_by(record).is_some_and(|room| room.code() == code)
+            is_aloud && self.room_played_by(core, record).is_some_and(|room| room.code() == code)
         })
     }
 
     /// How many of a person's speakers have the sound of a room, but are muted or at volume 0.
     pub(in crate::shard) fn muted_speakers(&self, person: PersonId, code: &RoomCode) -> usize {
-        let sounding = self.speakers.of(person).into_iter().flat_map(|it| it.sounding());
+        let sounding = self.of(person).into_iter().flat_map(|it| it.sounding());
         sounding.filter(|row| row.room == code.as_str() && row.is_silenced()).count()
     }
 }

@@ -1,0 +1,63 @@
+//! What the last song may ask of the rest of the shard.
+
+use std::ops::Deref;
+
+use super::Evenings;
+use crate::author::Author;
+use crate::command::{Command, Rejection};
+use crate::event::{Event, EventKind};
+use crate::ids::RoomCode;
+use crate::order::{Order, Row};
+use crate::shard::features::orders::RoomOrders;
+use crate::shard::features::{Act, View};
+use crate::shard::{Core, Times};
+
+/// An operation that appends events takes the evenings back, because they follow each event.
+pub(in crate::shard) trait Context: Deref<Target = Core> {
+    fn view(&self) -> View<'_>;
+
+    fn orders(&self) -> &RoomOrders;
+
+    fn append(
+        &mut self,
+        evenings: &mut Evenings,
+        code: &RoomCode,
+        kind: EventKind,
+        by: &Author,
+        times: Times,
+    ) -> Event;
+
+    fn edit(
+        &mut self,
+        evenings: &mut Evenings,
+        code: &RoomCode,
+        command: &Command,
+        by: &Author,
+        times: Times,
+    ) -> Result<Vec<Event>, Rejection>;
+
+    fn mark_used(&mut self, code: &RoomCode, times: Times);
+
+    /// Makes the room's last clear final.
+    fn forget_clear(&mut self, code: &RoomCode);
+
+    fn clear_after_announced_song(
+        &mut self,
+        evenings: &mut Evenings,
+        act: Act<'_>,
+    ) -> Option<Vec<Event>>;
+
+    fn keep_announcements(
+        &mut self,
+        evenings: &mut Evenings,
+        rows: Vec<Row>,
+        act: Act<'_>,
+    ) -> Vec<Event>;
+
+    fn undo_clear(
+        &mut self,
+        evenings: &mut Evenings,
+        order: Order,
+        act: Act<'_>,
+    ) -> Result<(Vec<Event>, usize), Rejection>;
+}

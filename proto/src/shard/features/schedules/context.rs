@@ -1,0 +1,101 @@
+//! What schedules may ask of the rest of the shard.
+
+use std::sync::Arc;
+
+use crate::answer::Effect;
+use crate::author::Author;
+use crate::command::Rejection;
+use crate::event::{Event, Song};
+use crate::ids::{RoomCode, TrackId};
+use crate::shard::answers::{Proposal, Sender};
+use crate::shard::features::speakers::HouseCall;
+use crate::shard::features::stations::StationLists;
+use crate::shard::features::{Act, Rooms};
+use crate::shard::uses::Clips;
+use crate::shard::{Applied, Times};
+use crate::speakers::Speakers;
+use crate::wire::log::v1 as log;
+
+/// A time acts as its owner would, so it asks what a person can ask of a room.
+pub(in crate::shard) trait Context: Rooms {
+    fn stations(&self) -> &StationLists;
+
+    fn speakers(&self) -> &Speakers;
+
+    fn clips(&mut self) -> Clips<'_>;
+
+    /// Remembers all that the operations below can change, until [`Self::commit`] or
+    /// [`Self::roll_back`]. Calls may be nested.
+    fn begin(&mut self);
+
+    fn commit(&mut self);
+
+    fn roll_back(&mut self);
+
+    fn queue_announcement(
+        &mut self,
+        clip: &Arc<Song>,
+        code: &RoomCode,
+        times: Times,
+    ) -> Result<Vec<Event>, Rejection>;
+
+    fn withdraw_announcement(
+        &mut self,
+        track: TrackId,
+        code: &RoomCode,
+        times: Times,
+    ) -> Vec<Event>;
+
+    fn change_order(
+        &mut self,
+        change: &log::ChangeOrder,
+        proposal: Proposal<'_>,
+    ) -> Result<(), Rejection>;
+
+    fn set_last_song(
+        &mut self,
+        change: &log::ChangeParty,
+        closes: bool,
+        by: &Author,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<Effect, Rejection>;
+
+    fn end_evening(&mut self, act: Act<'_>) -> Vec<Event>;
+
+    fn change_live(
+        &mut self,
+        change: &log::ChangeLive,
+        sender: &Sender,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection>;
+
+    fn send_house_speaker(
+        &mut self,
+        call: HouseCall<'_>,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<(), Rejection>;
+
+    fn create_personal(
+        &mut self,
+        code: &RoomCode,
+        owner: &Author,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<(), Rejection>;
+}
+
+/// Takes several steps, and undoes what they have asked of the context if one is refused.
+pub(super) fn atomically<T>(
+    cx: &mut dyn Context,
+    steps: impl FnOnce(&mut dyn Context) -> Result<T, Rejection>,
+) -> Result<T, Rejection> {
+    cx.begin();
+    let outcome = steps(cx);
+    match outcome {
+        Ok(_) => cx.commit(),
+        Err(_) => cx.roll_back(),
+    }
+    outcome
+}

@@ -1,0 +1,133 @@
+//! How the sound moves among the speakers of one account's list.
+
+use super::checked_volume;
+use crate::command::Rejection;
+use crate::denial::Denial;
+use crate::ids::PersonId;
+use crate::shard::Core;
+use crate::speakers::{SPEAKERS_MAX, Speakers};
+use crate::wire::log::v1::AccountSpeakers;
+use crate::wire::v1 as wire;
+
+/// How far ahead of its stamp a hand-off may be.
+const AHEAD_MS_MAX: i64 = 10_000;
+
+impl Speakers {
+    /// Adds a speaker to an account's list. `known` is the revision at which the speaker last saw itself listed.
+    pub(super) fn attach(
+        &self,
+        account: &mut AccountSpeakers,
+        mut new: wire::Speaker,
+        known: u64,
+    ) -> Result<(), Rejection> {
+        let id = new.id.clone();
+        let now_ms = new.at_ms;
+        // A laptop that wakes up stays silent if the sound has moved on meanwhile.
+        let successors = account.sounding().filter(|speaker| speaker.room == new.room);
+        if let Some(at_ms) = successors.map(|speaker| speaker.at_ms).min()
+            && (1..account.moved).contains(&known)
+        {
+            new.stop(at_ms.max(now_ms));
+        }
+        let is_full = account.speakers.len() >= SPEAKERS_MAX;
+        match account.expect_mut(&id) {
+            Ok(listed) if listed.room == new.room => {}
+            Ok(listed) => {
+                listed.room = new.room;
+                listed.sounds = new.sounds;
+                listed.at_ms = new.at_ms;
+            }
+            Err(_) if is_full => return Err(Denial::Full("running players", SPEAKERS_MAX).into()),
+            Err(_) => account.speakers.push(new),
+        }
+        account.enforce(self.cap, if known == 0 { &id } else { "" }, now_ms);
+        Ok(())
+    }
+
+    pub(super) fn send(
+        &self,
+        core: &Core,
+        person: PersonId,
+        account: &mut AccountSpeakers,
+        send: &wire::SendSoundRequest,
+    ) -> Result<(), Rejection> {
+        let room = core.entered_room(Some(person), &send.room)?.to_string();
+        if send.also {
+            account.expect_below(self.cap, &send.speaker)?;
+        } else {
+            let asked = account.speakers.iter_mut().filter(|speaker| speaker.asked_room == room);
+            asked.for_each(wire::Speaker::clear_request);
+        }
+        let speaker = account.expect_mut(&send.speaker)?;
+        speaker.asked_room = room;
+        speaker.asked_also = send.also;
+        Ok(())
+    }
+
+    pub(super) fn take(
+        &self,
+        account: &mut AccountSpeakers,
+        take: &wire::TakeSoundRequest,
+        now_ms: i64,
+    ) -> Result<(), Rejection> {
+        // A speaker that was dropped sees that in the answer, attaches, and sends this again.
+        let Some(taker) = account.get(&take.speaker).filter(|it| it.take < take.take).cloned()
+        else {
+            return Ok(());
+        };
+        // For a speaker that was asked to take the sound, the cap was checked when it was asked.
+        if take.also && taker.asked_room != taker.room {
+            account.expect_below(self.cap, &taker.id)?;
+        }
+        // A borrowed speaker runs on its owner's machine, so it silences the borrower's others only when it was asked to.
+        let is_asked_alone = !taker.asked_room.is_empty() && !taker.asked_also;
+        let silences_others = !take.also && (!taker.is_borrowed || is_asked_alone);
+        let at_ms = take.at_ms.min(now_ms + AHEAD_MS_MAX).max(0);
+        for speaker in account.speakers.iter_mut().filter(|speaker| speaker.room == taker.room) {
+            if speaker.id == taker.id {
+                speaker.sounds = true;
+                speaker.at_ms = at_ms;
+                speaker.take = take.take;
+                speaker.delay_ms = take.delay_ms;
+                speaker.clear_request();
+            } else if silences_others {
+                speaker.stop(at_ms);
+            }
+        }
+        if silences_others {
+            account.moved = self.revision.saturating_add(1);
+        }
+        account.enforce(self.cap, &taker.id, at_ms);
+        Ok(())
+    }
+}
+
+pub(super) fn adjust(
+    account: &mut AccountSpeakers,
+    change: &wire::AdjustSpeakerRequest,
+    now_ms: i64,
+) -> Result<(), Rejection> {
+    let speaker = account.expect_mut(&change.speaker)?;
+    speaker.volume = checked_volume(change.volume.unwrap_or(speaker.volume))?;
+    speaker.muted = change.muted.unwrap_or(speaker.muted);
+    if change.stop {
+        speaker.stop(now_ms);
+        speaker.clear_request();
+    }
+    Ok(())
+}
+
+/// A player that was restarted after a crash has waited in silence for its predecessor, and inherits the sound. One that
+/// was told to stay silent does not, so that a power cut starts no music.
+pub(super) fn remove_dead(account: &mut AccountSpeakers, id: &str) {
+    let Some(index) = account.speakers.iter().position(|speaker| speaker.id == id) else { return };
+    let dead = account.speakers.remove(index);
+    let is_same = |it: &&mut wire::Speaker| {
+        (&it.device, &it.name, &it.room) == (&dead.device, &dead.name, &dead.room)
+    };
+    let heir = account.speakers[index..].iter_mut().rfind(is_same);
+    if let Some(heir) = heir.filter(|heir| dead.sounds && !heir.sounds && !heir.stays_silent) {
+        heir.asked_room = dead.room;
+        heir.asked_also = true;
+    }
+}

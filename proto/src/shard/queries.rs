@@ -1,0 +1,369 @@
+//! The way to the features' queries, and the queries of the core that `Shard` passes on.
+
+use std::sync::Arc;
+
+use super::contexts::with_schedules;
+use super::features::deferred::DeferredTracks;
+use super::features::evenings::Evenings;
+use super::features::guest_access::GuestAccess;
+use super::features::live::LiveRooms;
+use super::features::orders::RoomOrders;
+use super::features::schedules::Schedules;
+use super::features::stations::StationLists;
+use super::features::wishes::WishLists;
+use super::features::{Features, View};
+use super::{Core, Shard};
+use crate::author::{Author, User};
+use crate::command::{Command, Rejection};
+use crate::denial::Denial;
+use crate::ids::{InviteId, PersonId, RoomCode, TrackId};
+use crate::library::{Item, ItemId, ItemState, Library, Member, Selection, Viewer};
+use crate::people::Person;
+use crate::playlists::Playlists;
+use crate::plays::Plays;
+use crate::plays::scrobbling::Scrobbling;
+use crate::room::Room;
+use crate::rules::Role;
+use crate::speakers::Speakers;
+use crate::time::SharedTime;
+use crate::wire::log::v1 as log;
+use crate::wire::v1::Track;
+
+impl Shard {
+    /// What most queries of features take as their first argument.
+    #[doc(hidden)]
+    pub fn core(&self) -> &Core {
+        &self.core
+    }
+
+    /// What a query of a feature takes if it depends on who may see or play which songs.
+    #[doc(hidden)]
+    pub fn view(&self) -> View<'_> {
+        let Features { guest_access, playlists, deferred, .. } = &self.features;
+        View { core: &self.core, guest_access, playlists, deferred }
+    }
+
+    /// The catalog.
+    pub fn library(&self) -> &Library {
+        &self.core.library
+    }
+
+    /// Everybody's playlists, likes and follows.
+    pub fn playlists(&self) -> &Playlists {
+        &self.features.playlists
+    }
+
+    /// The running players of all accounts.
+    pub fn speakers(&self) -> &Speakers {
+        &self.features.speakers
+    }
+
+    /// What people have heard.
+    pub fn plays(&self) -> &Plays {
+        &self.features.plays
+    }
+
+    /// The tracks that may be on a minority of the voters.
+    #[doc(hidden)]
+    pub fn deferred_tracks(&self) -> &DeferredTracks {
+        &self.features.deferred
+    }
+
+    /// Set lists, last songs and recaps.
+    #[doc(hidden)]
+    pub fn evenings(&self) -> &Evenings {
+        &self.features.evenings
+    }
+
+    /// What rooms keep from their guests.
+    #[doc(hidden)]
+    pub fn guest_access(&self) -> &GuestAccess {
+        &self.features.guest_access
+    }
+
+    /// The rooms that have live sound.
+    #[doc(hidden)]
+    pub fn live(&self) -> &LiveRooms {
+        &self.features.live
+    }
+
+    /// What rooms are going to play.
+    #[doc(hidden)]
+    pub fn orders(&self) -> &RoomOrders {
+        &self.features.orders
+    }
+
+    /// Weekly times, announcements and wall texts.
+    #[doc(hidden)]
+    pub fn schedules(&self) -> &Schedules {
+        &self.features.schedules
+    }
+
+    /// The connections to scrobbling services.
+    #[doc(hidden)]
+    pub fn scrobbling(&self) -> &Scrobbling {
+        &self.features.scrobbling
+    }
+
+    /// The radio stations that people have saved.
+    #[doc(hidden)]
+    pub fn stations(&self) -> &StationLists {
+        &self.features.stations
+    }
+
+    /// The wish lists of hosts.
+    #[doc(hidden)]
+    pub fn wishes(&self) -> &WishLists {
+        &self.features.wishes
+    }
+
+    /// What the leader has to do for a room: whether a fill would change its queue, and which song to copy next.
+    pub fn order_needs(&self, code: &RoomCode, now: SharedTime) -> (bool, Option<ItemId>) {
+        self.clone().room_editor().with_orders(|orders, cx| orders.try_fill(cx, code, now))
+    }
+
+    /// Whether logging what the leader sees would change a room's open start, or the room.
+    #[doc(hidden)]
+    pub fn changes_open_start(
+        &self,
+        code: &RoomCode,
+        seen: &log::FollowStart,
+        now_unix: i64,
+    ) -> bool {
+        let Self { core, features, .. } = &mut self.clone();
+        with_schedules(core, features, |schedules, cx| {
+            schedules.try_follow_start(cx, code, seen, now_unix)
+        })
+    }
+
+    /// Whether a user may send a command that would take effect at `at`. `person` is their record, or `None` if they are
+    /// unverified.
+    pub fn may(
+        &self,
+        person: Option<&Person>,
+        user: &Author,
+        code: &RoomCode,
+        command: &Command,
+        at: SharedTime,
+    ) -> Result<(), Denial> {
+        self.view().may(&self.features.orders, person, user, code, command, at)
+    }
+
+    /// A user's role in a room, or why they may not enter.
+    pub fn role(&self, user: &Author, room: &Room) -> Result<Role, Denial> {
+        self.core.role(user, room)
+    }
+
+    /// Whether a person may see and hear a room. Whoever may enter by a code may also learn that no room has it.
+    pub fn may_enter(&self, person: Option<PersonId>, code: &RoomCode) -> Result<(), Denial> {
+        self.core.may_enter(person, code)
+    }
+
+    /// A person's own rooms, and the listed ones that they may enter. Looks at all rooms.
+    pub fn rooms_shown_to(&self, id: Option<PersonId>) -> impl Iterator<Item = (&RoomCode, &Room)> {
+        self.core.rooms_shown_to(id)
+    }
+
+    /// Whether a person may fetch a track, and queue it by its hash: they uploaded it, or it is in the queue or the history of a
+    /// room that they may enter, or they have an account and may use it in the library.
+    pub fn may_hear(&self, person: PersonId, track: &TrackId) -> bool {
+        self.view().may_hear(person, track)
+    }
+
+    /// Whether a person may queue a track by its hash: they may hear it, or they could queue it in
+    /// this room as a song of the library. A guest hears such a song only once it is queued.
+    #[doc(hidden)]
+    pub fn may_queue(&self, person: PersonId, code: &RoomCode, track: &TrackId) -> bool {
+        self.view().may_queue(person, code, track)
+    }
+
+    /// Checks a room's limit on waiting songs as if a user had `reserved` more of them. Returns
+    /// whether that limit applies to them.
+    #[doc(hidden)]
+    pub fn check_waiting(
+        &self,
+        user: &Author,
+        code: &RoomCode,
+        reserved: usize,
+        at: SharedTime,
+    ) -> Result<bool, Denial> {
+        self.view().check_waiting(&self.features.orders, user, code, reserved, at)
+    }
+
+    /// Whether a person may upload one more song of this size.
+    pub fn may_upload(&self, person: PersonId, bytes: u64) -> Result<(), Denial> {
+        self.core.may_upload(person, bytes)
+    }
+
+    /// What a person is called now.
+    pub fn name_of<'a>(&'a self, user: &'a User) -> &'a str {
+        self.core.name_of(user)
+    }
+
+    /// Whether a track is marked as lost.
+    pub fn is_lost(&self, id: &TrackId) -> bool {
+        self.core.is_lost(id)
+    }
+
+    /// Whether this is the code of a room that was closed or has expired.
+    pub fn is_closed(&self, code: &RoomCode) -> bool {
+        self.core.is_closed(code)
+    }
+
+    /// The time by which things expire: `time` minus the skipped part of the jumps at the start of epochs. Sessions, unused
+    /// tracks and all other grace periods use it, so that a wrong clock does not end them.
+    pub fn aged(&self, time: SharedTime) -> SharedTime {
+        self.core.aged(time)
+    }
+
+    /// The invite that a ban of this person ends. They could use it to come back as a new guest.
+    pub fn invite_ended_by_ban(&self, person: &Author, code: &RoomCode) -> Option<InviteId> {
+        self.core.invite_ended_by_ban(person, code)
+    }
+
+    /// A committed track.
+    pub fn track(&self, id: &TrackId) -> Option<&Track> {
+        self.core.track(id)
+    }
+
+    /// Whether a track is current or waiting in any room.
+    pub fn is_queued(&self, track: TrackId) -> bool {
+        self.core.is_queued(track)
+    }
+
+    /// What a caller may see. `person` is `None` without a login; then `operates` says whether they may operate the cluster.
+    ///
+    /// If the owner of `room` allows it, a guest sees the owner's sources, except those that are dropped, or restricted and not
+    /// opened to the room. Without a room, each of the guest's rooms counts.
+    /// The room's region and its rule on explicit songs apply to everybody.
+    pub fn viewer(
+        &self,
+        person: Option<PersonId>,
+        operates: bool,
+        room: Option<&RoomCode>,
+    ) -> Viewer {
+        self.view().viewer(person, operates, room)
+    }
+
+    /// Whether a viewer may look at an item and queue it: they see it, or it is an unshared upload of theirs or in their lists.
+    pub fn may_use(&self, viewer: &Viewer, item: &Item) -> bool {
+        self.view().may_use(viewer, item)
+    }
+
+    /// An item that a viewer may use. The refusal names a region or a room's rule, but without access to the item it does not tell
+    /// whether that exists.
+    pub fn item_for(&self, viewer: &Viewer, id: ItemId) -> Result<&Arc<Item>, Rejection> {
+        self.view().item_for(viewer, id)
+    }
+
+    /// The songs of a selection that a viewer may use and that are not missing. With `is_ordered` they come in the selection's order,
+    /// which takes longer.
+    pub fn members(
+        &self,
+        viewer: &Viewer,
+        selection: Selection,
+        is_ordered: bool,
+    ) -> Vec<Member<'_>> {
+        self.view().members(viewer, selection, is_ordered)
+    }
+
+    /// The spoken item that a track is for a person: their own episode, else a shared one, else anybody's.
+    pub fn spoken_item_of(&self, person: &Author, track: TrackId) -> Option<&Arc<Item>> {
+        self.core.spoken_item_of(person, track)
+    }
+
+    /// What a cursor queues of a selection. Spoken items play only in order, and never as part of the whole library.
+    pub fn members_to_play(
+        &self,
+        viewer: &Viewer,
+        selection: Selection,
+        is_shuffled: bool,
+    ) -> Vec<Member<'_>> {
+        self.view().members_to_play(viewer, selection, is_shuffled)
+    }
+
+    /// The track that plays an item, if a majority of the voters has one.
+    pub fn copy_of(&self, item: &Item) -> Option<TrackId> {
+        self.view().copy_of(item)
+    }
+
+    /// Whether an item can be played.
+    pub fn state_of(&self, item: &Item) -> ItemState {
+        self.view().state_of(item)
+    }
+
+    /// What a track takes on each node, with its renditions.
+    pub fn stored_bytes(&self, track: &TrackId) -> u64 {
+        self.core.stored_bytes(track)
+    }
+
+    /// What counts towards the budget: the copies of songs from sources. Looks at all of them.
+    pub fn copied_bytes(&self) -> u64 {
+        self.core.copied_bytes()
+    }
+
+    /// The songs of the library whose sound only their source has, and which a backup therefore lacks.
+    pub fn uncopied_count(&self) -> usize {
+        self.view().uncopied_count()
+    }
+
+    /// Whether an item's copy can be made again from its file, and no room needs it.
+    pub fn is_evictable(&self, item: &Item) -> bool {
+        self.core.is_evictable(item)
+    }
+
+    /// Whether a track is only a copy of files that can be read now, as far as the catalog knows.
+    pub fn is_replaceable(&self, track: TrackId) -> bool {
+        self.core.is_replaceable(track)
+    }
+
+    /// Keeps one encoding of each song: the best of those that can be played now.
+    pub fn keep_best_encodings(&self, items: &mut Vec<&Arc<Item>>) {
+        self.view().keep_best_encodings(items)
+    }
+
+    /// False if the viewer sees a better encoding of the same song. Decodes nothing.
+    pub fn is_best_encoding(&self, viewer: &Viewer, item: &Item) -> bool {
+        self.view().is_best_encoding(viewer, item)
+    }
+
+    /// Whether copies may be deferred. A song store that is the home of songs has them all.
+    pub fn defers_copies(&self) -> bool {
+        self.core.defers_copies()
+    }
+
+    /// Whether a request belongs to its room, and no longer depends on its author.
+    pub fn owns_requests(&self) -> bool {
+        self.core.owns_requests()
+    }
+
+    /// A room. Cloning the `Arc` shares it.
+    pub fn room(&self, code: &RoomCode) -> Option<&Arc<Room>> {
+        self.core.room(code)
+    }
+
+    /// All rooms, by code.
+    pub fn rooms(&self) -> impl Iterator<Item = (&RoomCode, &Room)> {
+        self.core.rooms()
+    }
+
+    /// An account's personal room, if it has one.
+    pub fn personal_room(&self, person: PersonId) -> Option<&Room> {
+        self.core.personal_room(person)
+    }
+
+    /// As [`Shard::viewer`], for searching and browsing. A room's rules hide nothing there, so that adding a song can name the reason.
+    pub fn browsing_viewer(
+        &self,
+        person: Option<PersonId>,
+        operates: bool,
+        room: Option<&RoomCode>,
+    ) -> Viewer {
+        self.view().browsing_viewer(person, operates, room)
+    }
+
+    /// Why a viewer may not use the first song of a selection that regions or a room's rules keep from them.
+    pub fn restriction_in(&self, viewer: &Viewer, selection: Selection) -> Option<Rejection> {
+        self.view().restriction_in(viewer, selection)
+    }
+}
