@@ -1,4 +1,5 @@
-//! Changes that need no session: how their sender is identified, and how a retry gets the original answer.
+//! Changes that need no session: how their sender is identified, and how a retry gets the original
+//! answer.
 
 use imbl::{OrdMap, Vector};
 
@@ -12,17 +13,19 @@ use crate::ids::{DeviceId, EntryId, PersonId, Revision, check_user_name};
 use crate::people::Kind;
 use crate::wire::log::v1 as log;
 
-/// How many answers are kept. A client retries only for seconds, and nodes limit the rate of changes.
+/// How many answers are kept. A client retries only for seconds, and nodes limit the rate of
+/// changes.
 const ANSWERS_MAX: usize = 50_000;
 
-/// The result of a change that needs no session. It travels in a [`Reply`], as that reply's `revision` and `entry`.
+/// The result of a change that needs no session. It travels in a [`Reply`], as that reply's
+/// `revision` and `entry`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Answer {
-    /// The version of the changed object afterwards: the revision of a room or of the playlists, or a source's count of
-    /// batches. It is 0 if the change reports none.
+    /// The version of the changed object afterwards: the revision of a room or of the playlists, or
+    /// a source's count of batches. It is 0 if the change reports none.
     pub revision: u64,
-    /// The id of what the change has created, such as a queue entry, an item or a wish, or a count of what it has affected.
-    /// Each change documents which.
+    /// The id of what the change has created, such as a queue entry, an item or a wish, or a count
+    /// of what it has affected. Each change documents which.
     pub value: u64,
 }
 
@@ -74,7 +77,8 @@ impl Answer {
         T::decode(self.value)
     }
 
-    /// Extracts the answer from the outcome of a change. Returns `None` for the outcome of any other operation.
+    /// Extracts the answer from the outcome of a change. Returns `None` for the outcome of any
+    /// other operation.
     pub fn from_outcome(outcome: &Outcome) -> Option<Result<Self, Rejection>> {
         let Outcome::Command(reply) = outcome else { return None };
         let answer =
@@ -174,7 +178,8 @@ impl Shard {
         self.answers.by_request.get(&request).copied()
     }
 
-    /// Makes a change unless its request was applied already. A change that refuses must have changed nothing.
+    /// Makes a change unless its request was applied already. A change that refuses must have
+    /// changed nothing.
     pub(super) fn answer_once(
         &mut self,
         caller: Option<&log::Caller>,

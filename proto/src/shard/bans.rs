@@ -1,5 +1,6 @@
-//! A ban ends the invite that the person came by, because they could otherwise return under another name. From level 16 it
-//! also ends every guest link of the room, since they may have seen any of them.
+//! A ban ends the invite that the person came by, because they could otherwise return under another
+//! name. From level 16 it also ends every guest link of the room, since they may have seen any of
+//! them.
 
 use super::{Core, Shard, Times};
 use crate::author::Author;
@@ -36,25 +37,29 @@ impl Core {
 }
 
 impl Shard {
-    /// The open invite that an applied command has ended, if it was a ban. A retry of the command gets the same answer.
-    /// Guest links come first, and count as one with the most uses and the latest end among them.
+    /// The open invite that an applied command has ended, if it was a ban. A retry of the command
+    /// gets the same answer. Guest links come first, and count as one with the most uses and the
+    /// latest end among them.
     #[doc(hidden)]
     pub fn link_closed_by(&self, sent: &RoomCommand) -> Option<ClosedLink> {
         let Command::Member { person, change: MemberChange::Ban } = &sent.command else {
             return None;
         };
         let stamp = self.sessions.settled_at(sent)?;
-        // An invite keeps the stamp of the log entry that ended it, and no two entries have the same.
+        // An invite keeps the stamp of the log entry that ended it, and no two entries have the
+        // same.
         let role_if_ended = |id: InviteId| {
             let invite = self.core.people.invite(id).filter(|invite| invite.expires == stamp)?;
             let Purpose::Room(_, role) = &invite.purpose else { return None };
             Some(*role)
         };
+
         let mut ended = self.core.people.invites_to(&sent.room);
         ended.retain(|id| role_if_ended(*id) == Some(Role::Guest));
         if ended.is_empty() {
             ended.push(self.invite_ended_by_ban(person, &sent.room)?);
         }
+
         let ends = ended.iter().filter_map(|id| self.core.people.invite_expires_unix(*id));
         Some(ClosedLink {
             role: role_if_ended(*ended.first()?)?.as_str().to_owned(),

@@ -1,8 +1,10 @@
-//! Applies a room command: checks its session, its sender's rights, its room and the limits, and then appends its events.
+//! Applies a room command: checks its session, its sender's rights, its room and the limits, and
+//! then appends its events.
 
 use super::contexts::with_schedules;
 use super::sessions::Admission;
 use super::{Applied, Outcome, Shard, Times};
+use crate::author::Author;
 use crate::command::{Command, Rejection, Reply, RoomCommand};
 use crate::command_info::CommandInfo;
 use crate::convert::Malformed;
@@ -13,7 +15,8 @@ use crate::rules::{Access, Role, Setting};
 use crate::wire::log::v1 as log;
 use crate::wire::v1::command::Kind;
 
-/// The settings of a room that is created as private. If it is opened later, its visitors get only a guest's rights.
+/// The settings of a room that is created as private. If it is opened later, its visitors get only
+/// a guest's rights.
 const PRIVATE: [Setting; 2] = [Setting::Access(Access::Private), Setting::Visitors(Role::Guest)];
 
 impl Shard {
@@ -34,6 +37,7 @@ impl Shard {
                 return Ok(Applied::only(Outcome::Command(reply)));
             }
         };
+
         let code = &request.room;
         let command = &request.command;
         let allowed = self.may(sender, &user, code, command, times.audible);
@@ -47,31 +51,9 @@ impl Shard {
                 let (reply, events) = self.reply(code, created, times);
                 (Reply { effective_at: times.audible, ..reply }, events)
             }
-            (Ok(()), _) => {
-                let info = CommandInfo::of_message(logged.command.as_ref());
-                let has_lead =
-                    info.is_some_and(|info| info.is_audible) || self.room(code).is_none();
-                let times = if has_lead { times } else { times.without_lead() };
-                let edited = self.room_editor().edit_at_gain(
-                    code,
-                    command,
-                    album_gain(logged),
-                    &user,
-                    times,
-                );
-                for event in edited.iter().flatten() {
-                    self.follow_closing(code, event);
-                }
-                let (mut reply, events) = self.reply(code, edited, times);
-                // An order may queue other songs along the way.
-                if self.features.orders.stored_order(code).is_some() && !events.is_empty() {
-                    let is_enqueue = matches!(command, Command::Enqueue { .. });
-                    reply.entry =
-                        if is_enqueue { self.features.orders.newest_entry(code) } else { None };
-                }
-                (reply, events)
-            }
+            (Ok(()), _) => self.edit_room(logged, &request, &user, times),
         };
+
         let mut applied = Applied::only(Outcome::Command(reply.clone()));
         if !events.is_empty() {
             self.core.mark_used(code, times);
@@ -85,6 +67,33 @@ impl Shard {
         }
         self.sessions.settle(request, reply, times.aged);
         Ok(applied)
+    }
+
+    /// Applies an allowed command other than `Create`.
+    fn edit_room(
+        &mut self,
+        logged: &log::RoomCommand,
+        request: &RoomCommand,
+        user: &Author,
+        times: Times,
+    ) -> (Reply, Vec<Event>) {
+        let RoomCommand { room: code, command, .. } = request;
+        let info = CommandInfo::of_message(logged.command.as_ref());
+        let has_lead = info.is_some_and(|info| info.is_audible) || self.room(code).is_none();
+        let times = if has_lead { times } else { times.without_lead() };
+        let edited =
+            self.room_editor().edit_at_gain(code, command, album_gain(logged), user, times);
+        for event in edited.iter().flatten() {
+            self.follow_closing(code, event);
+        }
+
+        let (mut reply, events) = self.reply(code, edited, times);
+        // An order may queue other songs along the way.
+        if self.features.orders.stored_order(code).is_some() && !events.is_empty() {
+            let is_enqueue = matches!(command, Command::Enqueue { .. });
+            reply.entry = if is_enqueue { self.features.orders.newest_entry(code) } else { None };
+        }
+        (reply, events)
     }
 
     fn reply(

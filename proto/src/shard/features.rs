@@ -143,7 +143,8 @@ pub(super) trait Rooms: Deref<Target = Core> {
     /// Appends an event to a room that exists, without any check.
     fn append(&mut self, code: &RoomCode, kind: EventKind, by: &Author, times: Times) -> Event;
 
-    /// Validates and applies a command. The caller has checked the rights. No feature closes a room.
+    /// Validates and applies a command. The caller has checked the rights. No feature closes a
+    /// room.
     fn edit(
         &mut self,
         code: &RoomCode,

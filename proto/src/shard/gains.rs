@@ -1,7 +1,8 @@
 //! Gives an entry the gain of its album, from [`FeatureLevel::MASTERED`] on.
 //!
-//! Listeners level an album by themselves, from the own gains of the entries that are queued so far (see [`crate::room`]). So the
-//! album's gain takes the place of the song's own in each of its entries, and every released listener arrives at it.
+//! Listeners level an album by themselves, from the own gains of the entries that are queued so far
+//! (see [`crate::room`]). So the album's gain takes the place of the song's own in each of its
+//! entries, and every released listener arrives at it.
 
 use std::sync::Arc;
 
@@ -33,8 +34,9 @@ impl Core {
         song.own_gain.filter(|gain| self.keeps_album_gains() && Some(*gain) != of_track)
     }
 
-    /// A louder song that is queued behind the rest of its playing album, by autoplay for example, would lower that rest. If the
-    /// album's gain is safe for any song, the new one takes it instead.
+    /// A louder song that is queued behind the rest of its playing album, by autoplay for example,
+    /// would lower that rest. If the album's gain is safe for any song, the new one takes it
+    /// instead.
     pub(super) fn join_playing_album(&self, code: &RoomCode, kind: &mut EventKind, times: Times) {
         let EventKind::Enqueued { entry, before } = kind else { return };
         let Some(own) = entry.own_gain.filter(|_| self.keeps_album_gains()) else { return };

@@ -196,7 +196,8 @@ impl Core {
         self.keeping_pins(id, |library| library.put(id, None));
     }
 
-    /// Every change of an item goes through here, so that a track is pinned exactly while an item needs it.
+    /// Every change of an item goes through here, so that a track is pinned exactly while an item
+    /// needs it.
     fn keeping_pins(&mut self, id: ItemId, change: impl FnOnce(&mut Library)) {
         let before = self.library.pinned_by(id);
         change(&mut self.library);

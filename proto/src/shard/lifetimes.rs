@@ -19,8 +19,8 @@ use crate::wire::log::v1 as log;
 pub(super) struct Lifetimes {
     /// When each room was last edited or marked as heard, by [`Shard::aged`].
     pub used: OrdMap<RoomCode, SharedTime>,
-    /// The codes of closed rooms, oldest first. Clients that ask for one learn that it is closed, and no new room gets its
-    /// code.
+    /// The codes of closed rooms, oldest first. Clients that ask for one learn that it is closed,
+    /// and no new room gets its code.
     pub closed: Vector<RoomCode>,
     closed_index: OrdSet<RoomCode>,
 }
@@ -92,7 +92,8 @@ impl Shard {
         Ok(applied)
     }
 
-    /// Runs when the level reaches [`FeatureLevel::HOUSEHOLD`](crate::level::FeatureLevel::HOUSEHOLD).
+    /// Runs when the level reaches
+    /// [`FeatureLevel::HOUSEHOLD`](crate::level::FeatureLevel::HOUSEHOLD).
     pub(super) fn begin_household_rules(&mut self, times: Times, applied: &mut Applied) {
         for (code, room) in self.core.rooms.clone() {
             self.features.guest_access.record_members(&self.core, &room, times);

@@ -117,7 +117,8 @@ impl Shard {
         &self.features.wishes
     }
 
-    /// What the leader has to do for a room: whether a fill would change its queue, and which song to copy next.
+    /// What the leader has to do for a room: whether a fill would change its queue, and which song
+    /// to copy next.
     pub fn order_needs(&self, code: &RoomCode, now: SharedTime) -> (bool, Option<ItemId>) {
         self.clone().room_editor().with_orders(|orders, cx| orders.try_fill(cx, code, now))
     }
@@ -136,8 +137,8 @@ impl Shard {
         })
     }
 
-    /// Whether a user may send a command that would take effect at `at`. `person` is their record, or `None` if they are
-    /// unverified.
+    /// Whether a user may send a command that would take effect at `at`. `person` is their record,
+    /// or `None` if they are unverified.
     pub fn may(
         &self,
         person: Option<&Person>,
@@ -154,7 +155,8 @@ impl Shard {
         self.core.role(user, room)
     }
 
-    /// Whether a person may see and hear a room. Whoever may enter by a code may also learn that no room has it.
+    /// Whether a person may see and hear a room. Whoever may enter by a code may also learn that no
+    /// room has it.
     pub fn may_enter(&self, person: Option<PersonId>, code: &RoomCode) -> Result<(), Denial> {
         self.core.may_enter(person, code)
     }
@@ -164,8 +166,9 @@ impl Shard {
         self.core.rooms_shown_to(id)
     }
 
-    /// Whether a person may fetch a track, and queue it by its hash: they uploaded it, or it is in the queue or the history of a
-    /// room that they may enter, or they have an account and may use it in the library.
+    /// Whether a person may fetch a track, and queue it by its hash: they uploaded it, or it is in
+    /// the queue or the history of a room that they may enter, or they have an account and may use
+    /// it in the library.
     pub fn may_hear(&self, person: PersonId, track: &TrackId) -> bool {
         self.view().may_hear(person, track)
     }
@@ -210,8 +213,9 @@ impl Shard {
         self.core.is_closed(code)
     }
 
-    /// The time by which things expire: `time` minus the skipped part of the jumps at the start of epochs. Sessions, unused
-    /// tracks and all other grace periods use it, so that a wrong clock does not end them.
+    /// The time by which things expire: `time` minus the skipped part of the jumps at the start of
+    /// epochs. Sessions, unused tracks and all other grace periods use it, so that a wrong clock
+    /// does not end them.
     pub fn aged(&self, time: SharedTime) -> SharedTime {
         self.core.aged(time)
     }
@@ -231,11 +235,12 @@ impl Shard {
         self.core.is_queued(track)
     }
 
-    /// What a caller may see. `person` is `None` without a login; then `operates` says whether they may operate the cluster.
+    /// What a caller may see. `person` is `None` without a login; then `operates` says whether they
+    /// may operate the cluster.
     ///
-    /// If the owner of `room` allows it, a guest sees the owner's sources, except those that are dropped, or restricted and not
-    /// opened to the room. Without a room, each of the guest's rooms counts.
-    /// The room's region and its rule on explicit songs apply to everybody.
+    /// If the owner of `room` allows it, a guest sees the owner's sources, except those that are
+    /// dropped, or restricted and not opened to the room. Without a room, each of the guest's rooms
+    /// counts. The room's region and its rule on explicit songs apply to everybody.
     pub fn viewer(
         &self,
         person: Option<PersonId>,
@@ -245,19 +250,20 @@ impl Shard {
         self.view().viewer(person, operates, room)
     }
 
-    /// Whether a viewer may look at an item and queue it: they see it, or it is an unshared upload of theirs or in their lists.
+    /// Whether a viewer may look at an item and queue it: they see it, or it is an unshared upload
+    /// of theirs or in their lists.
     pub fn may_use(&self, viewer: &Viewer, item: &Item) -> bool {
         self.view().may_use(viewer, item)
     }
 
-    /// An item that a viewer may use. The refusal names a region or a room's rule, but without access to the item it does not tell
-    /// whether that exists.
+    /// An item that a viewer may use. The refusal names a region or a room's rule, but without
+    /// access to the item it does not tell whether that exists.
     pub fn item_for(&self, viewer: &Viewer, id: ItemId) -> Result<&Arc<Item>, Rejection> {
         self.view().item_for(viewer, id)
     }
 
-    /// The songs of a selection that a viewer may use and that are not missing. With `is_ordered` they come in the selection's order,
-    /// which takes longer.
+    /// The songs of a selection that a viewer may use and that are not missing. With `is_ordered`
+    /// they come in the selection's order, which takes longer.
     pub fn members(
         &self,
         viewer: &Viewer,
@@ -267,12 +273,14 @@ impl Shard {
         self.view().members(viewer, selection, is_ordered)
     }
 
-    /// The spoken item that a track is for a person: their own episode, else a shared one, else anybody's.
+    /// The spoken item that a track is for a person: their own episode, else a shared one, else
+    /// anybody's.
     pub fn spoken_item_of(&self, person: &Author, track: TrackId) -> Option<&Arc<Item>> {
         self.core.spoken_item_of(person, track)
     }
 
-    /// What a cursor queues of a selection. Spoken items play only in order, and never as part of the whole library.
+    /// What a cursor queues of a selection. Spoken items play only in order, and never as part of
+    /// the whole library.
     pub fn members_to_play(
         &self,
         viewer: &Viewer,
@@ -302,7 +310,8 @@ impl Shard {
         self.core.copied_bytes()
     }
 
-    /// The songs of the library whose sound only their source has, and which a backup therefore lacks.
+    /// The songs of the library whose sound only their source has, and which a backup therefore
+    /// lacks.
     pub fn uncopied_count(&self) -> usize {
         self.view().uncopied_count()
     }
@@ -352,7 +361,8 @@ impl Shard {
         self.core.personal_room(person)
     }
 
-    /// As [`Shard::viewer`], for searching and browsing. A room's rules hide nothing there, so that adding a song can name the reason.
+    /// As [`Shard::viewer`], for searching and browsing. A room's rules hide nothing there, so that
+    /// adding a song can name the reason.
     pub fn browsing_viewer(
         &self,
         person: Option<PersonId>,
@@ -362,7 +372,8 @@ impl Shard {
         self.view().browsing_viewer(person, operates, room)
     }
 
-    /// Why a viewer may not use the first song of a selection that regions or a room's rules keep from them.
+    /// Why a viewer may not use the first song of a selection that regions or a room's rules keep
+    /// from them.
     pub fn restriction_in(&self, viewer: &Viewer, selection: Selection) -> Option<Rejection> {
         self.view().restriction_in(viewer, selection)
     }

@@ -1,5 +1,5 @@
-//! Counts each person's rooms and queue entries, and enforces their quotas. Unverified people have no quota, because they could
-//! take another name.
+//! Counts each person's rooms and queue entries, and enforces their quotas. Unverified people have
+//! no quota, because they could take another name.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,7 +20,8 @@ use crate::rules::{Setting, Switch};
 /// The rooms and queue entries of each person. People who have none are left out.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Holdings {
-    /// A room counts for its creator, also after a handover: nobody can fill another person's quota.
+    /// A room counts for its creator, also after a handover: nobody can fill another person's
+    /// quota.
     rooms: OrdMap<PersonId, Arc<BTreeSet<RoomCode>>>,
     entries: OrdMap<PersonId, usize>,
 }

@@ -9,10 +9,12 @@ use crate::wire::log::v1 as log;
 use log::log_entry::Op;
 
 impl Shard {
-    /// Keeps rooms, tracks and accounts, and drops what only the old cluster could vouch for: logins, invites, signing keys,
-    /// sessions, live sound, votes to skip, and who held which place. A login or an invite may have been withdrawn since the backup.
+    /// Keeps rooms, tracks and accounts, and drops what only the old cluster could vouch for:
+    /// logins, invites, signing keys, sessions, live sound, votes to skip, and who held which
+    /// place. A login or an invite may have been withdrawn since the backup.
     ///
-    /// The new cluster has had no leader, and no node has its shared time, so its first leader begins a new clock epoch.
+    /// The new cluster has had no leader, and no node has its shared time, so its first leader
+    /// begins a new clock epoch.
     ///
     /// # Errors
     /// If this state does not survive its own encoding, which is a bug.
@@ -20,7 +22,8 @@ impl Shard {
         self.refound(false)
     }
 
-    /// As [`Self::refounded`], but guests, logins, invites and app passwords stay, also those whose revocation this state lacks.
+    /// As [`Self::refounded`], but guests, logins, invites and app passwords stay, also those whose
+    /// revocation this state lacks.
     #[doc(hidden)]
     pub fn refounded_with_logins(self) -> Result<Self, Malformed> {
         self.refound(true)
@@ -35,16 +38,19 @@ impl Shard {
         if !keeps_logins {
             self.forget_guests();
         }
+
         self.lock_machine_accounts();
         let mut wire = self.to_wire();
         (wire.sessions, wire.replacements, wire.next_node, wire.machines) = Default::default();
-        // Raft terms restart, and a leader would mistake an old epoch with its term number for its own.
+        // Raft terms restart, and a leader would mistake an old epoch with its term number for its
+        // own.
         let epoch = self.epoch.epoch;
         wire.epoch = Some(log::ClockEpoch { epoch, ..Default::default() });
         wire.succession = Some(log::Succession { epoch, ..Default::default() });
         for rules in wire.rooms.iter_mut().filter_map(|room| room.rules.as_mut()) {
             (rules.voters, rules.votes_needed) = Default::default();
         }
+
         for source in wire.library.iter_mut().flat_map(|library| &mut library.sources) {
             source.online = false;
             source.restored = true;
@@ -82,8 +88,9 @@ impl Shard {
         self.apply(self.epoch.term, &log::LogEntry { op: Some(op), level, ..Default::default() });
     }
 
-    /// Names who recovers or restores this state, so that [`Self::refounded`] leaves them their rights. Otherwise that is whoever
-    /// did so the last time. Returns whether the state has changed.
+    /// Names who recovers or restores this state, so that [`Self::refounded`] leaves them their
+    /// rights. Otherwise that is whoever did so the last time. Returns whether the state has
+    /// changed.
     #[doc(hidden)]
     pub fn set_founders(&mut self, founders: &[PersonId]) -> bool {
         self.core.people.set_founders(founders)
@@ -91,8 +98,8 @@ impl Shard {
 
     /// The new cluster has none of the old machines.
     ///
-    /// Does what the removal of every machine but the founder would do: it locks their accounts, with all devices and app
-    /// passwords, and ends their links, invitations and DJ roles.
+    /// Does what the removal of every machine but the founder would do: it locks their accounts,
+    /// with all devices and app passwords, and ends their links, invitations and DJ roles.
     fn lock_machine_accounts(&mut self) {
         let locked = self.core.people.end_rights_of_joined(self.aged(self.core.last_stamp));
         if locked.is_empty() {
@@ -114,7 +121,8 @@ impl Shard {
         })
     }
 
-    /// This state for a backup, which holds no live sound and so no address of a station that plays.
+    /// This state for a backup, which holds no live sound and so no address of a station that
+    /// plays.
     #[doc(hidden)]
     #[must_use]
     pub fn without_live_sound(mut self) -> Self {

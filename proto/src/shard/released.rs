@@ -26,13 +26,14 @@ impl Shard {
         self.features.speakers.speaker_list(&self.core, person)
     }
 
-    /// A person's last position in an item. For a spoken one, other items with the same sound count too.
+    /// A person's last position in an item. For a spoken one, other items with the same sound count
+    /// too.
     pub fn position_in(&self, person: &Author, item: &Item) -> Option<&log::StoredPosition> {
         self.core.library.positions.position_in(&self.core, person, item)
     }
 
-    /// For each entry that was to start at a position and is about to start or no longer waiting at `now`, the change that
-    /// settles it.
+    /// For each entry that was to start at a position and is about to start or no longer waiting at
+    /// `now`, the change that settles it.
     pub fn due_resumes(&self, now: SharedTime) -> Vec<log::ResumeEntry> {
         self.core.library.positions.due_resumes(&self.core, now)
     }
@@ -62,7 +63,8 @@ impl Shard {
         self.features.evenings.can_undo_clear(&self.features.orders, code)
     }
 
-    /// The song that an invite may reveal: the one that plays, unless it is from a source that is not meant for guests.
+    /// The song that an invite may reveal: the one that plays, unless it is from a source that is
+    /// not meant for guests.
     pub fn song_for_invite(&self, code: &RoomCode, now: SharedTime) -> Option<Entry> {
         self.features.guest_access.song_for_invite(&self.core, code, now)
     }
@@ -77,7 +79,8 @@ impl Shard {
         self.features.deferred.iter(&self.core)
     }
 
-    /// Whether a node needs a track before it may vote: all but lost tracks, and deferred ones whose files still exist.
+    /// Whether a node needs a track before it may vote: all but lost tracks, and deferred ones
+    /// whose files still exist.
     pub fn is_essential(&self, track: TrackId) -> bool {
         self.features.deferred.is_essential(&self.core, track)
     }
@@ -87,7 +90,8 @@ impl Shard {
         self.features.deferred.may_defer(&self.core, track, now)
     }
 
-    /// What a room plays from `time` on, or from its last event if that is later. A room without an order has its queue as requests.
+    /// What a room plays from `time` on, or from its last event if that is later. A room without an
+    /// order has its queue as requests.
     pub fn order_at(&self, code: &RoomCode, time: SharedTime) -> Option<Order> {
         self.features.orders.order_at(self.view(), code, time)
     }
@@ -117,18 +121,21 @@ impl Shard {
         self.features.orders.list_viewer(self.view(), code, list)
     }
 
-    /// All songs of a list. With `is_ordered` they are in the order of their selection, which takes longer. A plan's `sort` needs
-    /// Unicode tables, so it is left to the node. So is an `arrangement`, of which this knows only the excerpt.
+    /// All songs of a list. With `is_ordered` they are in the order of their selection, which takes
+    /// longer. A plan's `sort` needs Unicode tables, so it is left to the node. So is an
+    /// `arrangement`, of which this knows only the excerpt.
     pub fn list_members(&self, viewer: &Viewer, list: &List, is_ordered: bool) -> Vec<Slot> {
         self.features.orders.list_members(self.view(), viewer, list, is_ordered)
     }
 
-    /// A list with all of its `members` that can be played now. `only_copied` is for a source that does not answer.
+    /// A list with all of its `members` that can be played now. `only_copied` is for a source that
+    /// does not answer.
     pub fn whole_list(&self, list: &List, members: &[Slot], only_copied: bool) -> List {
         self.features.orders.whole_list(self.view(), list, members, only_copied)
     }
 
-    /// Whether a room's order has a song that can be played and has no queue entry yet. Autoplay waits for those.
+    /// Whether a room's order has a song that can be played and has no queue entry yet. Autoplay
+    /// waits for those.
     pub fn has_unqueued_songs(&self, code: &RoomCode, time: SharedTime) -> bool {
         self.features.orders.has_unqueued_songs(self.view(), code, time)
     }
@@ -155,7 +162,8 @@ impl Shard {
         self.features.evenings.recap_seen_by(self.view(), user, code)
     }
 
-    /// For an export: each room whose set list or recap names a person, with their requests there. Looks at all rooms.
+    /// For an export: each room whose set list or recap names a person, with their requests there.
+    /// Looks at all rooms.
     pub fn evenings_of(&self, user: &User) -> Vec<(&RoomCode, Vec<&SetListSong>)> {
         self.features.evenings.evenings_of(user)
     }
@@ -180,12 +188,14 @@ impl Shard {
         self.features.playlists.playlist_seen_by(self.view(), viewer, id)
     }
 
-    /// The playlists that a person finds without having their ids: those that they own, edit or follow, and the public ones.
+    /// The playlists that a person finds without having their ids: those that they own, edit or
+    /// follow, and the public ones.
     pub fn playlists_listed_for(&self, user: &User) -> Vec<&Arc<Playlist>> {
         self.features.playlists.playlists_listed_for(self.view(), user)
     }
 
-    /// The playlists that a person owns, edits or follows, and the mirrors of the sources that they see.
+    /// The playlists that a person owns, edits or follows, and the mirrors of the sources that they
+    /// see.
     pub fn playlists_shown_to(&self, user: &User) -> Vec<&Arc<Playlist>> {
         self.features.playlists.playlists_shown_to(self.view(), user)
     }
@@ -205,13 +215,14 @@ impl Shard {
         self.features.guest_access.is_before_arrival(&self.core, person, code, entry)
     }
 
-    /// A guest is sent only the events after this revision. `None`: the person is not a guest of the room.
+    /// A guest is sent only the events after this revision. `None`: the person is not a guest of
+    /// the room.
     pub fn arrival_revision(&self, person: Option<PersonId>, code: &RoomCode) -> Option<Revision> {
         self.features.guest_access.arrival_revision(&self.core, person, code)
     }
 
-    /// A room as it is shown to somebody who may enter it. A guest's copy follows all later events, except one that returns to
-    /// an entry from before their arrival.
+    /// A room as it is shown to somebody who may enter it. A guest's copy follows all later events,
+    /// except one that returns to an entry from before their arrival.
     pub fn room_seen_by(&self, person: Option<PersonId>, code: &RoomCode) -> Option<Arc<Room>> {
         self.features.guest_access.room_seen_by(&self.core, person, code)
     }
@@ -221,7 +232,8 @@ impl Shard {
         self.features.guest_access.plays_seen_by(&self.core, &self.features.plays, person, code)
     }
 
-    /// What songs are chosen from on a person's behalf: by a radio, autoplay, a mix or the list of all songs.
+    /// What songs are chosen from on a person's behalf: by a radio, autoplay, a mix or the list of
+    /// all songs.
     pub fn automatic_viewer(&self, person: Option<PersonId>, code: &RoomCode) -> Viewer {
         self.features.guest_access.automatic_viewer(self.view(), person, code)
     }
@@ -235,7 +247,8 @@ impl Shard {
         self.features.guest_access.restricted_sources(self.view(), person, code)
     }
 
-    /// What a room's automatic songs are chosen from: what the person who started its radio may play there, or else its owner.
+    /// What a room's automatic songs are chosen from: what the person who started its radio may
+    /// play there, or else its owner.
     pub fn radio_viewer(&self, code: &RoomCode) -> Option<Viewer> {
         self.core.library.radio.radio_viewer(self.view(), code)
     }

@@ -1,6 +1,8 @@
-//! Authorization for rooms and tracks. This finds the person's role, and [`room::may`] checks a command against it.
+//! Authorization for rooms and tracks. This finds the person's role, and [`room::may`] checks a
+//! command against it.
 //!
-//! Where a function takes an optional id, `None` stands for all unverified people: only a command says which name they go by.
+//! Where a function takes an optional id, `None` stands for all unverified people: only a command
+//! says which name they go by.
 
 use std::borrow::Cow;
 
@@ -19,8 +21,8 @@ use crate::rules::{Access, Role, Switch};
 use crate::time::SharedTime;
 
 impl View<'_> {
-    /// Whether a user may send a command that would take effect at `at`. `person` is their record, or `None` if they are
-    /// unverified.
+    /// Whether a user may send a command that would take effect at `at`. `person` is their record,
+    /// or `None` if they are unverified.
     pub(super) fn may(
         self,
         orders: &RoomOrders,
@@ -35,6 +37,7 @@ impl View<'_> {
             let is_allowed = person.is_none_or(|person| person.invite_allows(command, room));
             return if is_allowed { Ok(()) } else { Err(Denial::NotInInvite) };
         }
+
         match (command, person.map(|person| person.kind), room) {
             (Command::Create { .. }, Some(Kind::Guest), _) => Err(Denial::NeedsAccount),
             (Command::Create { .. }, ..) | (Command::Close, Some(Kind::Operator), Some(_)) => {
@@ -58,8 +61,9 @@ impl View<'_> {
         }
     }
 
-    /// Whether a person may fetch a track, and queue it by its hash: they uploaded it, or it is in the queue or the history of a
-    /// room that they may enter, or they have an account and may use it in the library.
+    /// Whether a person may fetch a track, and queue it by its hash: they uploaded it, or it is in
+    /// the queue or the history of a room that they may enter, or they have an account and may use
+    /// it in the library.
     pub(super) fn may_hear(self, person: PersonId, track: &TrackId) -> bool {
         let Some(person) = self.core.people.get(person) else { return false };
         let may_enter = |code| self.core.may_enter(Some(person.id), code).is_ok();
@@ -130,7 +134,8 @@ impl Core {
         }
     }
 
-    /// Whether a person may see and hear a room. Whoever may enter by a code may also learn that no room has it.
+    /// Whether a person may see and hear a room. Whoever may enter by a code may also learn that no
+    /// room has it.
     pub(super) fn may_enter(
         &self,
         person: Option<PersonId>,

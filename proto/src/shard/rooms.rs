@@ -113,6 +113,7 @@ impl RoomEditor<'_> {
         if self.core.rooms.len() >= limit {
             return Err(Rejection::RoomsFull { limit });
         }
+
         let kind = EventKind::Created { code: code.clone(), name: name.to_owned() };
         self.core.expect_within_limits(code, &kind, user)?;
         let created = Event {
@@ -122,6 +123,7 @@ impl RoomEditor<'_> {
             by: user.clone(),
             kind,
         };
+
         // The code may be that of a room that was closed long ago.
         self.evenings.remove(code);
         self.core.insert_room(Room::begin(&created).expect("a Created event begins a room"));
@@ -174,7 +176,8 @@ impl Core {
         by: &Author,
         times: Times,
     ) -> Event {
-        // A weekly time takes the name of its owner off the controls, but not off entries and notes.
+        // A weekly time takes the name of its owner off the controls, but not off entries and
+        // notes.
         let is_control = !matches!(kind, EventKind::Enqueued { .. } | EventKind::Noted { .. });
         let is_scheduled = times.is_scheduled && !by.is_upkeep() && !by.is_automatic();
         let schedule = (is_scheduled && is_control).then(Author::schedule);

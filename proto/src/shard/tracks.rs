@@ -37,6 +37,7 @@ impl Core {
             self.derived.add(id, track);
             self.uses.mark_unused(id, stamp);
         }
+
         // The node that registers it has its bytes.
         self.lost.remove(&id);
         deferred.remove(&id);
@@ -77,7 +78,8 @@ impl Core {
 }
 
 impl Shard {
-    /// Forgets an unused track. If it was queued earlier in the log, it stays. A later attempt to queue it finds it gone.
+    /// Forgets an unused track. If it was queued earlier in the log, it stays. A later attempt to
+    /// queue it finds it gone.
     pub(super) fn forget_track(&mut self, forget: &log::ForgetTrack) -> Result<Applied, Malformed> {
         let id = TrackId::from_wire(&forget.track)?;
         Ok(self.core.forget_unused(
@@ -103,8 +105,9 @@ impl Shard {
         Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
     }
 
-    /// Builds below [`FeatureLevel::MASTERED`] transcode an MP3 with iTunes' gapless comment 529 frames early, and the state does
-    /// not say which have one. Renditions are made again when a song is played. Returns the blobs that no track has any more.
+    /// Builds below [`FeatureLevel::MASTERED`] transcode an MP3 with iTunes' gapless comment 529
+    /// frames early, and the state does not say which have one. Renditions are made again when a
+    /// song is played. Returns the blobs that no track has any more.
     pub(super) fn drop_mp3_renditions(&mut self) -> Vec<ContentHash> {
         let is_rendition = |one: &Derived| one.name.parse::<Quality>().is_ok();
         let has_any =
@@ -164,7 +167,8 @@ impl Shard {
 }
 
 impl View<'_> {
-    /// The song of a track, if it can be queued. A `title` that is not empty replaces the track's own.
+    /// The song of a track, if it can be queued. A `title` that is not empty replaces the track's
+    /// own.
     pub(super) fn song(self, track: &TrackId, title: &str) -> Option<Arc<Song>> {
         if !self.is_on_majority(track) {
             return None;
@@ -275,6 +279,7 @@ mod tests {
             codec: "mp3".to_owned(),
             ..Default::default()
         });
+
         apply(&mut shard, Op::RegisterTrack(log::RegisterTrack { track, ..Default::default() }));
         set(&mut shard, 1, &[derived("cover", 50), derived("opus-24", 60)]);
         register(&mut shard, 2, &[derived("opus-24", 61)]);
@@ -282,6 +287,7 @@ mod tests {
             let op = Some(Op::RaiseLevel(log::RaiseLevel { level }));
             shard.apply(1, &log::LogEntry { level, op, ..Default::default() }).gone
         };
+
         assert_eq!(raise(&mut shard, FeatureLevel::TRUST), []);
         assert_eq!(raise(&mut shard, FeatureLevel::MASTERED), [hash(60)]);
         assert_eq!(kept(&shard), [1, 2, 50, 61].map(hash));

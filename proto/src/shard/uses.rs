@@ -1,7 +1,9 @@
-//! Reference counts of tracks: by entries that are queued, current or in a history, and by items of the library.
+//! Reference counts of tracks: by entries that are queued, current or in a history, and by items of
+//! the library.
 //!
-//! The counts change as entries come and go, so that no command looks beyond its own room. For an unused track, the stamp at
-//! which it became unused is kept, and the leader may propose to forget it.
+//! The counts change as entries come and go, so that no command looks beyond its own room. For an
+//! unused track, the stamp at which it became unused is kept, and the leader may propose to forget
+//! it.
 
 use imbl::{OrdMap, OrdSet};
 
@@ -133,4 +135,26 @@ pub(super) fn count_down<K: Ord + Clone>(counts: &mut OrdMap<K, usize>, key: &K)
     let Some(left) = counts.get_mut(key) else { return false };
     *left -= 1;
     *left == 0 && counts.remove(key).is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_track_is_a_clip_and_in_use_until_its_last_clip_is_released() {
+        let track = TrackId([1; 32]);
+        let mut uses = Uses::default();
+        uses.mark_unused(track, SharedTime(1));
+        uses.clips(SharedTime(2)).keep(track);
+        uses.clips(SharedTime(3)).keep(track);
+
+        uses.clips(SharedTime(4)).release(track);
+        assert!(uses.is_clip(&track));
+        assert_eq!(uses.since(&track), None);
+
+        uses.clips(SharedTime(5)).release(track);
+        assert!(!uses.is_clip(&track));
+        assert_eq!(uses.since(&track), Some(SharedTime(5)));
+    }
 }

@@ -98,16 +98,7 @@ impl Shard {
             shard.core.songs.insert(id, Arc::new(Song::of(id, track)));
             shard.core.derived.add(id, track);
         }
-        let mut names = BTreeSet::new();
-        for room in &snapshot.rooms {
-            let room = Room::read(room, &mut |entry| shard.read_entry(entry, &mut names))?;
-            if shard.room(room.code()).is_some() {
-                return Err(Malformed::Contradiction("a room stands twice"));
-            }
-            let turnover = Turnover { came: room.usages().collect(), gone: Vec::new() };
-            shard.core.count_turnover(room.code(), &turnover, shard.core.last_stamp);
-            shard.core.insert_room(room);
-        }
+        shard.read_rooms(snapshot)?;
         if shard.core.has_rules() {
             shard.core.lifetimes = Lifetimes::read(snapshot)?;
         }
@@ -133,6 +124,20 @@ impl Shard {
         shard.replacements =
             snapshot.replacements.iter().map(|wire| (wire.place, wire.node)).collect();
         Ok(shard)
+    }
+
+    fn read_rooms(&mut self, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
+        let mut names = BTreeSet::new();
+        for room in &snapshot.rooms {
+            let room = Room::read(room, &mut |entry| self.read_entry(entry, &mut names))?;
+            if self.room(room.code()).is_some() {
+                return Err(Malformed::Contradiction("a room stands twice"));
+            }
+            let turnover = Turnover { came: room.usages().collect(), gone: Vec::new() };
+            self.core.count_turnover(room.code(), &turnover, self.core.last_stamp);
+            self.core.insert_room(room);
+        }
+        Ok(())
     }
 
     /// From [`FeatureLevel::BOUNDED`] on, an entry whose song is that of its track is written without it. An entry of somebody

@@ -1,4 +1,5 @@
-//! The passwords of Subsonic apps. They are stored with people, because each acts as a device of its account.
+//! The passwords of Subsonic apps. They are stored with people, because each acts as a device of
+//! its account.
 
 use super::export::Field;
 use super::{Feature, Upkeep};

@@ -114,8 +114,8 @@ impl RoomLibraries {
     }
 }
 
-/// Answers with the room's revision and the new entry. Rights are checked first: a refusal with [`ErrorCode::NotCopied`] means
-/// that it is worth making the copy.
+/// Answers with the room's revision and the new entry. Rights are checked first: a refusal with
+/// [`ErrorCode::NotCopied`] means that it is worth making the copy.
 pub(in crate::shard) fn queue_item(
     cx: &mut dyn Context,
     queue: &log::QueueItem,
@@ -130,20 +130,19 @@ pub(in crate::shard) fn queue_item(
     if queue.now || is_background {
         cx.expect_role(code, by, Role::Dj)?;
     }
-    if queue.plan.is_some()
-        && !is_background
-        && cx.library.rooms.cursors_of(code).len() >= Cursor::COUNT_MAX
-    {
-        return Err(
-            Denial::Full("albums and playlists waiting in a room", Cursor::COUNT_MAX).into()
-        );
+    let is_album = queue.plan.is_some() && !is_background;
+    if is_album && cx.library.rooms.cursors_of(code).len() >= Cursor::COUNT_MAX {
+        let what = "albums and playlists waiting in a room";
+        return Err(Denial::Full(what, Cursor::COUNT_MAX).into());
     }
+
     let is_fair = cx.has_lists() && room.settings().is_on(Switch::FairTurns);
     let has_order = cx.orders().stored_order(code).is_some();
     if has_order && queue.plan.is_some() {
         let message = "the cluster's feature level has just risen; try again";
         return Err(Rejection::other(ErrorCode::Unavailable, message));
     }
+
     let position = match (queue.next || queue.now, is_background) {
         (true, _) => Position::Next,
         (false, true) => Position::Before(None),
@@ -151,17 +150,8 @@ pub(in crate::shard) fn queue_item(
             cx.library.rooms.first_background_entry(room, times.effective_in(room)),
         ),
     };
-    let song = match TrackId::optional(&queue.track).map_err(Malformed::from)? {
-        Some(track) => {
-            let song = track_song(cx.view(), by, code, track)?;
-            cx.expect_available(track, by, code)?;
-            song
-        }
-        None => cx.view().item_song(
-            &cx.view().viewer(by.id(), sender.operates, Some(code)),
-            ItemId(queue.item),
-        )?,
-    };
+
+    let song = song_to_queue(cx.view(), queue, code, sender)?;
     let item = (queue.item != 0).then_some(ItemId(queue.item));
     let (mut events, entry) = if has_order || is_fair && item.is_some() && queue.plan.is_none() {
         cx.request_song(&song, item, queue.next || queue.now, Act { code, by, times })?
@@ -175,6 +165,7 @@ pub(in crate::shard) fn queue_item(
     if queue.now {
         events.extend(cx.edit(code, &Command::Jump { entry }, by, times).unwrap_or_default());
     }
+
     events.extend(cx.start_at_position(code, entry, by, times));
     if let Some(plan) = queue.plan.clone() {
         let by = by.clone();
@@ -182,6 +173,7 @@ pub(in crate::shard) fn queue_item(
         let cursor = Cursor { id: entry, plan, by, taken, entries: vec![entry], has_ended: false };
         cx.libraries_mut().edit(code, |room| room.cursors.push(cursor));
     }
+
     cx.mark_item_used(ItemId(queue.item), times.aged);
     cx.mark_used(code, times);
     let revision = events.last().map_or(0, |event| event.revision.0);
@@ -207,6 +199,7 @@ pub(in crate::shard) fn refill(
     if cursor.taken() != refill.taken || cursor.taken.insert(refill.member).is_some() {
         return Err(Rejection::Stale { number: refill.taken.into(), last: cursor.taken().into() });
     }
+
     let mut answer = Revised { revision: 0, value: None };
     if refill.item != 0 && !refill.ends {
         let room =
@@ -222,6 +215,7 @@ pub(in crate::shard) fn refill(
         answer = Revised { revision: event.revision.0, value: Some(entry) };
         applied.events.push((code.clone(), vec![event]));
     }
+
     cursor.has_ended = refill.ends || cursor.taken.len() >= Cursor::TAKEN_MAX;
     cx.libraries_mut().put_cursor(code, cursor);
     Ok(answer)
@@ -243,6 +237,7 @@ pub(in crate::shard) fn change_room_library(
         Some(cursor) if cursor.by != *by => Role::Dj,
         _ => Role::Listener,
     };
+
     cx.expect_role(code, by, needed)?;
     if change.stop_cursor != 0 && cx.orders().stored_order(code).is_some() {
         let events = cx.stop_adding(change.stop_cursor, Act { code, by, times })?;
@@ -307,14 +302,23 @@ fn expect_enqueue<'a>(
     view.core.room(code).map(AsRef::as_ref).ok_or_else(|| Rejection::RoomUnknown(code.clone()))
 }
 
-fn track_song(
+/// The song of the track that a change names, or else that of its item.
+fn song_to_queue(
     view: View<'_>,
-    by: &Author,
+    queue: &log::QueueItem,
     code: &RoomCode,
-    track: TrackId,
+    sender: &Sender,
 ) -> Result<Arc<Song>, Rejection> {
+    let by = &sender.author;
+    let Some(track) = TrackId::optional(&queue.track).map_err(Malformed::from)? else {
+        let viewer = view.viewer(by.id(), sender.operates, Some(code));
+        return view.item_song(&viewer, ItemId(queue.item));
+    };
+
     if by.id().is_some_and(|id| !view.may_queue(id, code, &track)) {
         return Err(Rejection::TrackGone(track));
     }
-    view.song(&track, "").ok_or(Rejection::TrackGone(track))
+    let song = view.song(&track, "").ok_or(Rejection::TrackGone(track))?;
+    view.expect_available(track, by, code)?;
+    Ok(song)
 }

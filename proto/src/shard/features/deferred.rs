@@ -1,7 +1,7 @@
 //! Deferred tracks: copies of library songs that may be on fewer than a majority of the voters.
 //!
-//! A new node votes without them, and fetches them later. That is safe because no room queues one until a majority is confirmed to
-//! hold it, and because its file is still in its source.
+//! A new node votes without them, and fetches them later. That is safe because no room queues one
+//! until a majority is confirmed to hold it, and because its file is still in its source.
 
 use std::ops::Deref;
 
@@ -77,7 +77,8 @@ impl DeferredTracks {
         self.0.iter().copied().filter(move |track| self.is_deferred(core, track))
     }
 
-    /// Whether a node needs a track before it may vote: all but lost tracks, and deferred ones whose files still exist.
+    /// Whether a node needs a track before it may vote: all but lost tracks, and deferred ones
+    /// whose files still exist.
     pub fn is_essential(&self, core: &Core, track: TrackId) -> bool {
         let lacks_file = || core.library.items_of(track).any(|item| !core.has_file(item, track));
         !core.is_lost(&track) && (!self.is_deferred(core, &track) || lacks_file())
@@ -130,6 +131,7 @@ impl DeferredTracks {
                 self.0.insert(track);
             }
         }
+
         for track in confirm {
             if self.remove(&track) && set.is_requested {
                 for id in cx.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {

@@ -66,6 +66,7 @@ pub(super) fn unshuffle(
     for &(index, entry) in episodes {
         order.insert(index.min(order.len()), entry);
     }
+
     let mut events = Vec::new();
     for &(index, entry) in episodes.iter().rev() {
         let command = Command::Move { entry, before: order.get(index + 1).copied() };
@@ -86,6 +87,7 @@ pub(in crate::shard) fn keep_episode(
     if sender.kind == Some(Kind::Guest) || sender.author == Author::default() {
         return Err(Denial::NeedsAccount.into());
     }
+
     cx.view().expect_uploader(sender, track)?;
     let stored = details.to_stored()?;
     // A show's album key includes its owner, so this also finds an episode that they removed.
@@ -93,12 +95,14 @@ pub(in crate::shard) fn keep_episode(
         let old = item.details();
         old.album_key == show.key && old.spoken.is_some_and(|spoken| spoken.key == key)
     });
+
     let known = known.cloned();
     if known.as_ref().is_none_or(|item| !item.is_episode())
         && episodes_of(cx, &sender.author).len() >= EPISODES_MAX
     {
         return Err(Denial::Full("episodes", EPISODES_MAX).into());
     }
+
     let (id, added_unix) = match known {
         Some(item) => (item.id, item.added_unix),
         None => (cx.expect_space_for(1).map(|()| cx.next_item_id())?, keep.now_unix),

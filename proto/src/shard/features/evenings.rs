@@ -1,7 +1,7 @@
 //! The end of an evening: the last song, and the recap that outlasts it.
 //!
-//! The last song is a clear and the end of repeat, so every listener falls silent after it by its own arithmetic. What is stored here
-//! only keeps further songs out.
+//! The last song is a clear and the end of repeat, so every listener falls silent after it by its
+//! own arithmetic. What is stored here only keeps further songs out.
 
 mod context;
 mod recap;
@@ -97,7 +97,8 @@ impl Evenings {
         self.last_song(code).is_some_and(|it| now_unix.saturating_sub(it.called_unix) >= BREAK_SECS)
     }
 
-    /// Refuses if the last song was called. Everything that could queue a song behind the last one checks this.
+    /// Refuses if the last song was called. Everything that could queue a song behind the last one
+    /// checks this.
     pub(in crate::shard) fn expect_requests_open(&self, code: &RoomCode) -> Result<(), Rejection> {
         if !self.are_requests_closed(code) {
             return Ok(());
@@ -133,11 +134,13 @@ impl Evenings {
             }
             _ => return Ok(Effect::Unchanged),
         };
+
         // Clients learn of a change by the revision.
         events.push(cx.append(self, code, EventKind::OrderChanged, &Author::upkeep(), times));
         if begins_evening {
             self.edit_evening(cx, code, |evening| evening.songs = Vec::new());
         }
+
         cx.mark_used(code, times);
         applied.events.push((code.clone(), events));
         Ok(Effect::Changed)
@@ -158,6 +161,7 @@ impl Evenings {
             let message = "the next song is about to begin; try again";
             return Err(Rejection::other(ErrorCode::Unavailable, message));
         }
+
         let repeat = cx.rooms[code].repeat().to_wire();
         let mut recap = self.make_recap(cx, cx.orders(), code, called_unix, times);
         let announcements = cx.orders().waiting_announcements(cx.view(), act);
@@ -171,11 +175,13 @@ impl Evenings {
             }
             None => cx.edit(self, code, &Command::Clear, by, times).unwrap_or_default(),
         };
+
         let repeat_off = Command::Repeat { repeat: Repeat::Off };
         events.extend(cx.edit(self, code, &repeat_off, by, times).unwrap_or_default());
         if cx.level >= FeatureLevel::ALARMS {
             events.extend(cx.keep_announcements(self, announcements, act));
         }
+
         self.edit_evening(cx, code, |evening| {
             evening.last_song = Some(log::StoredLastSong { called_unix, repeat });
             evening.earlier_recap = evening.recap.replace(recap);
@@ -200,6 +206,7 @@ impl Evenings {
                 evening.recap = earlier;
             }
         });
+
         // The machine may have been turned off during the last song.
         if is_new && cx.level >= FeatureLevel::ALARMS {
             return self.end_evening(cx, act);
@@ -210,7 +217,9 @@ impl Evenings {
                 left.map(|it| cx.edit(self, code, &Command::Skip { entry: it.id }, by, times));
             return skipped.and_then(Result::ok).unwrap_or_default();
         }
-        // Requests open even if a limit keeps something from coming back. The clear can then be undone later.
+
+        // Requests open even if a limit keeps something from coming back. The clear can then be
+        // undone later.
         let mut events =
             cx.edit(self, code, &Command::Repeat { repeat }, by, times).unwrap_or_default();
         let restored = cx
@@ -220,6 +229,7 @@ impl Evenings {
         if let Some(Ok((more, _))) = restored {
             events.extend(more);
         }
+
         // The room may have been paused during the silence, such as by a host that quit.
         if is_over && cx.level >= FeatureLevel::CONTROLS && !cx.rooms[code].is_playing() {
             events.push(cx.append(self, code, EventKind::Played, by, times));

@@ -1,4 +1,5 @@
-//! What a room keeps from its guests: what it played before they came, and the sources that are not meant for them.
+//! What a room keeps from its guests: what it played before they came, and the sources that are not
+//! meant for them.
 
 mod context;
 mod history;
@@ -33,8 +34,8 @@ struct RoomGuests {
     open: BTreeSet<SourceId>,
     /// The members who came as guests. Some may have registered since.
     arrivals: OrdMap<PersonId, Arrival>,
-    /// The history as of the last arrival. Each entry has the revision of the first arrival that found it there, because entry
-    /// ids are not in play order.
+    /// The history as of the last arrival. Each entry has the revision of the first arrival that
+    /// found it there, because entry ids are not in play order.
     played: BTreeMap<EntryId, Revision>,
 }
 
@@ -97,7 +98,7 @@ impl GuestAccess {
                 None
             }
             EventKind::MemberChanged { person, .. } => person.id(),
-            EventKind::AuthorChanged { was, now } => was.id().filter(|_| now.is_forgotten()),
+            EventKind::AuthorChanged { was, now } if now.is_forgotten() => was.id(),
             EventKind::WentBack { entry } => {
                 self.edit(code, |guests| guests.played.remove(entry));
                 None
@@ -119,7 +120,8 @@ impl GuestAccess {
         self.arrival(core, person, code).map(|(_, arrival)| arrival.at)
     }
 
-    /// The song that an invite may reveal: the one that plays, unless it is from a source that is not meant for guests.
+    /// The song that an invite may reveal: the one that plays, unless it is from a source that is
+    /// not meant for guests.
     pub fn song_for_invite(&self, core: &Core, code: &RoomCode, now: SharedTime) -> Option<Entry> {
         let sounding =
             Some(core.room(code)?.at(now)).filter(|it| it.playing && core.has_household_rules())?;
@@ -136,7 +138,8 @@ impl GuestAccess {
     ) -> Option<(&RoomGuests, Arrival)> {
         let id = person?;
         let guests = self.0.get(code)?;
-        Some((guests, *guests.arrivals.get(&id).filter(|_| core.is_guest(id))?))
+        let arrival = *guests.arrivals.get(&id)?;
+        core.is_guest(id).then_some((guests, arrival))
     }
 
     fn record_arrival(&mut self, core: &Core, code: &RoomCode, id: PersonId, at: SharedTime) {
@@ -168,6 +171,7 @@ impl GuestAccess {
             next_entry: it.next_entry.0,
             at: it.at.0,
         };
+
         let played = |(entry, revision): (&EntryId, &Revision)| log::PlayedBefore {
             entry: entry.0,
             revision: revision.0,

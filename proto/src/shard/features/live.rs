@@ -1,7 +1,7 @@
 //! Starts and ends the live sound of rooms, and keeps what their members must not see of it.
 //!
-//! The sound's visible state is part of its [`Room`], which also validates the controls. After each log entry, `settle` has live
-//! sound follow whatever else that entry did to its room.
+//! The sound's visible state is part of its [`Room`], which also validates the controls. After each
+//! log entry, `settle` has live sound follow whatever else that entry did to its room.
 
 mod context;
 mod settle;
@@ -101,8 +101,8 @@ impl LiveRooms {
         rooms.filter_map(|room| Some((&**room, room.live()?)))
     }
 
-    /// The stations that the leader should be fetching. An interrupted one is among them while its room plays, so that it can
-    /// resume at once.
+    /// The stations that the leader should be fetching. An interrupted one is among them while its
+    /// room plays, so that it can resume at once.
     pub fn stations_to_fetch(&self, core: &Core) -> Vec<Station> {
         let sounding = self.live_rooms(core).filter(|(room, _)| room.is_sounding());
         let stations = sounding.filter(|(_, live)| live.kind == Kind::Station);
@@ -151,6 +151,7 @@ impl LiveRooms {
             check_user_name(act.by).map_err(Malformed::from)?;
             cx.expect_role(act.code, act.by, Role::FOR_LIVE)?;
         }
+
         let is_named = |live: &&Live| change.stream == 0 || change.stream == live.stream.0;
         let live = cx.room(act.code).and_then(|room| room.live()).filter(is_named).cloned();
         let event = match (asked, live) {
@@ -203,6 +204,7 @@ impl LiveRooms {
         } else if !start.url.is_empty() {
             return Err(invalid("only a station has a URL"));
         }
+
         evenings.expect_requests_open(code)?;
         let others = self.live_rooms(core).filter(|(room, _)| room.code() != code);
         let running =
@@ -223,7 +225,8 @@ impl LiveRooms {
     ) -> Vec<Event> {
         let room = &cx.rooms[act.code];
         let at = act.times.effective_in(room);
-        // In an empty room, nothing was paused, and what is requested meanwhile should play afterwards.
+        // In an empty room, nothing was paused, and what is requested meanwhile should play
+        // afterwards.
         let would_play = room.live().map_or(room.queue_len_at(at) == 0, |live| live.resumes_queue);
         let live = Live {
             stream: room.next_entry_at(at),
@@ -236,6 +239,7 @@ impl LiveRooms {
             hold: None,
             resumes_queue: room.is_playing() || would_play,
         };
+
         let mut events = vec![append_live(cx, Change::Started, live, act)];
         if kind == Kind::Station {
             events.extend(cx.ensure_order(act));
@@ -291,7 +295,7 @@ pub(in crate::shard) fn command_live(
     let Some(kind) = validated else { return Ok(Vec::new()) };
     cx.expect_within_limits(act.code, &kind, act.by)?;
     let is_decided = matches!(kind, EventKind::Voted { votes, needed, .. } if votes >= needed);
-    let skipped = cx.rooms[act.code].live().filter(|_| is_decided).cloned();
+    let skipped = if is_decided { cx.rooms[act.code].live().cloned() } else { None };
     let mut events = vec![cx.append(act.code, kind, act.by, act.times)];
     events.extend(skipped.map(|live| append_live(cx, Change::Skipped, live, act)));
     Ok(events)

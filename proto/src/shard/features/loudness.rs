@@ -1,7 +1,7 @@
 //! The measured loudness of a long track, which replaces the estimate that it was registered with.
 //!
-//! Entries that were queued before keep their song and their gain, so no level changes while anybody listens.
-//! This feature has no state of its own: the loudness is a field of the track.
+//! Entries that were queued before keep their song and their gain, so no level changes while
+//! anybody listens. This feature has no state of its own: the loudness is a field of the track.
 
 use std::sync::Arc;
 

@@ -42,7 +42,8 @@ pub(in crate::shard) fn set_lyrics(
     Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
 }
 
-/// What a track has after it was rendered. Its lyrics may have changed meanwhile, so they come from what it has `now`.
+/// What a track has after it was rendered. Its lyrics may have changed meanwhile, so they come from
+/// what it has `now`.
 pub(in crate::shard) fn keeping_lyrics(now: &[Derived], rendered: &[Derived]) -> Vec<Derived> {
     let lyrics = now.iter().filter(|made| made.is_lyrics());
     lyrics

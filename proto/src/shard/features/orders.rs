@@ -1,7 +1,8 @@
 //! Keeps each room's [`Order`] and its queue in step.
 //!
-//! A room gets an order with its first list, album or upvote, or with fair turns. A stored order is as of the room's last event.
-//! Songs end without an event, so whoever reads it first plays it on ([`RoomOrders::order_at`]).
+//! A room gets an order with its first list, album or upvote, or with fair turns. A stored order is
+//! as of the room's last event. Songs end without an event, so whoever reads it first plays it on
+//! ([`RoomOrders::order_at`]).
 
 mod adopt;
 mod albums;
@@ -27,7 +28,7 @@ use crate::author::{Author, User};
 use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::event::{Event, EventKind, Repeat};
-use crate::ids::RoomCode;
+use crate::ids::{EntryId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::limits::HISTORY_ENTRIES_MAX;
 use crate::order::{Order, Orders, Row, RowId};
@@ -90,7 +91,8 @@ impl Feature for RoomOrders {
 }
 
 impl RoomOrders {
-    /// What a room plays from `time` on, or from its last event if that is later. A room without an order has its queue as requests.
+    /// What a room plays from `time` on, or from its last event if that is later. A room without an
+    /// order has its queue as requests.
     pub fn order_at(&self, view: View<'_>, code: &RoomCode, time: SharedTime) -> Option<Order> {
         let room = view.room(code)?;
         let time = time.max(room.last_effective());
@@ -146,6 +148,7 @@ impl RoomOrders {
             EventKind::EpochBumped { floor, .. } => floor.min(times.audible),
             _ => times.audible,
         };
+
         let Some(mut order) = self.order_at(view, code, at) else { return };
         match kind {
             // People's songs are requests before they are entries, so this is a pick.
@@ -186,18 +189,7 @@ impl RoomOrders {
             {
                 order.begin_turns();
             }
-            EventKind::WentBack { entry } => {
-                let mut earlier = order.clone();
-                // The room's history has announcements, and the order's does not.
-                let is_song = room.entry(*entry).is_none_or(|it| !it.added_by.is_announcement());
-                if is_song && earlier.back().is_ok() {
-                    order = earlier;
-                }
-                let track = room.entry(*entry).map(|entry| entry.track);
-                let is_heard =
-                    order.current.iter().all(|row| songs::track_of(view.core, row) == track);
-                order.switch = (!is_heard).then(Default::default);
-            }
+            EventKind::WentBack { entry } => follow_going_back(view.core, &mut order, room, *entry),
             _ => {}
         }
         self.current.insert(code, order);
@@ -247,10 +239,24 @@ impl RoomOrders {
     }
 }
 
-/// A queue without an order takes turns by rules of its own, which released listeners share and which thus cannot change.
+/// A queue without an order takes turns by rules of its own, which released listeners share and
+/// which thus cannot change.
 fn requires_order(core: &Core, code: &RoomCode) -> bool {
     core.has_controls()
         && core.room(code).is_some_and(|room| room.settings().is_on(Switch::FairTurns))
+}
+
+fn follow_going_back(core: &Core, order: &mut Order, room: &Room, entry: EntryId) {
+    let mut earlier = order.clone();
+    // The room's history has announcements, and the order's does not.
+    let is_song = room.entry(entry).is_none_or(|it| !it.added_by.is_announcement());
+    if is_song && earlier.back().is_ok() {
+        *order = earlier;
+    }
+
+    let track = room.entry(entry).map(|entry| entry.track);
+    let is_heard = order.current.iter().all(|row| songs::track_of(core, row) == track);
+    order.switch = (!is_heard).then(Default::default);
 }
 
 /// Follows the songs that have ended by themselves.
@@ -267,14 +273,16 @@ fn play_on(view: View<'_>, order: &mut Order, room: &Room, time: SharedTime) {
     let steps = ended.min(rounds * rows.len() + ended % rows.len());
     for step in 1..=if order.is_switching() { 0 } else { steps } {
         order.leave();
-        // A queue that repeats goes round by itself, which may or may not be what the order has next.
-        let again = || songs::next_row(view, order, room).filter(|_| order.repeats);
+        // A queue that repeats goes round by itself, which may or may not be what the order has
+        // next.
+        let again = || if order.repeats { songs::next_row(view, order, room) } else { None };
         let next = rows[step % rows.len()].filter(|id| step < rows.len() || again() == Some(*id));
         if !next.is_some_and(|id| order.begin(id)) {
             break;
         }
         order.switch = None;
     }
+
     let rows = rows.iter().cycle().skip(ended % rows.len());
     let queue = room.queue_at(time).into_iter().zip(rows);
     order.entries = queue.filter_map(|(entry, row)| Some((entry.id, (*row)?))).collect();

@@ -171,7 +171,8 @@ impl Playlists {
         }
     }
 
-    /// Deletes a person's playlists, likes, ratings, follows and inbox. What they added to others' playlists stays, without their name.
+    /// Deletes a person's playlists, likes, ratings, follows and inbox. What they added to others'
+    /// playlists stays, without their name.
     pub(in crate::shard) fn forget(&mut self, cx: &mut dyn Holds, person: &Author) {
         let user = User::of(person);
         self.put_play_queue(&user, Arc::default());
@@ -181,6 +182,7 @@ impl Playlists {
         if own.is_none() && self.followers(followed.clone()).next().is_none() {
             return;
         }
+
         self.revision += 1;
         self.drop_followers(&followed);
         self.forget_in_trash(cx, &user);
@@ -190,6 +192,7 @@ impl Playlists {
         for mark in own.marks.keys() {
             self.unmark(&user, mark);
         }
+
         for list in self.clone().iter() {
             if let Some(at) = list.contributors.iter().position(|it| it.as_ref() == Some(&user)) {
                 Arc::make_mut(&mut self.list_mut(list.id).contributors)[at] = None;
@@ -199,7 +202,8 @@ impl Playlists {
         self.collections.remove(&user);
     }
 
-    /// Whether the cluster has space for so many more entries, marks or editors, and for collections of these people.
+    /// Whether the cluster has space for so many more entries, marks or editors, and for
+    /// collections of these people.
     fn expect_records<'a>(
         &self,
         more: usize,

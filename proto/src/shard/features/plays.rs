@@ -27,7 +27,8 @@ use crate::wire::v1 as wire;
 
 /// Listening that is reported later than this does not count.
 const LATE_MS_MAX: i64 = 7 * 24 * 3600 * 1000;
-/// A play that is reported later than this after its start keeps the time of its report. Connected players take minutes.
+/// A play that is reported later than this after its start keeps the time of its report. Connected
+/// players take minutes.
 const ON_TIME_SECS: i64 = 3600;
 /// Once this many people have privacy settings, people without a login can store none.
 const PRIVACY_MAX: usize = 100_000;
@@ -158,6 +159,7 @@ impl Plays {
         if !self.privacy(&key).history {
             return Ok(());
         }
+
         for claim in &record.spans {
             for span in sounded(&room, claim, now) {
                 let Some(item) = self.item_heard(cx, &room, &key, claim, record.now_unix) else {
@@ -169,6 +171,7 @@ impl Plays {
                 self.hear(cx, &code, &key, play, span);
             }
         }
+
         let owner = room.owner().map(key_of);
         let is_personal = cx.is_personal(&code);
         self.describe(&code, room.name(), owner.unwrap_or_default(), is_personal);
@@ -210,11 +213,13 @@ impl Plays {
         if !self.privacy(&sender.author).history {
             return Ok(Count(0));
         }
+
         let viewer = cx.view().viewer(sender.author.id(), sender.operates, None);
         let plays = report.plays.iter().filter_map(|claim| {
             let item = cx.view().item_for(&viewer, ItemId::parse(&claim.id)?).ok()?;
             Some(with_report_time(cx, reported(claim, item, report.now_unix), report.now_unix))
         });
+
         let plays: Vec<Play> = plays.collect();
         let batch = (report.number > 0).then_some((report.sender, report.number));
         let added = self.add_outside(&sender.key(), batch, plays, now.as_millis());
@@ -222,7 +227,8 @@ impl Plays {
         Ok(Count::of(added.len()))
     }
 
-    /// The item that was heard. The track that the device reports counts only for an entry that the room has forgotten.
+    /// The item that was heard. The track that the device reports counts only for an entry that the
+    /// room has forgotten.
     fn item_heard(
         &self,
         cx: &mut dyn Context,
@@ -238,6 +244,7 @@ impl Plays {
         if cx.schedules().is_announcement(room, claim) {
             return None;
         }
+
         let history = self.history(room.code(), key);
         if let Some(item) = history.and_then(|history| history.item_of(claim.entry)) {
             return Some(item);
@@ -278,15 +285,16 @@ fn reported(claim: &wire::ReportedPlay, item: &Item, now_unix: i64) -> Play {
         (heard, length) => heard.min(length),
     };
     let heard_ms = u64::from(longest_ms);
-    let listeners = u32::from(claim.heard_ms == 0 || heard_ms >= COUNTS_AFTER_MS);
+    let counts = claim.heard_ms == 0 || heard_ms >= COUNTS_AFTER_MS;
+    let listeners = if counts { 1 } else { 0 };
     let play = Play::new(0, item.id, at_unix.clamp(0, u32::MAX.into()) as u32);
     Play { listeners, longest_ms, heard_ms, ..play }
 }
 
 /// The parts of a claim in which its entry may have sounded, in ms.
 ///
-/// A room remembers its timeline only from shortly before its last event. An earlier part is believed unless the entry is still
-/// waiting, or is known to have begun later.
+/// A room remembers its timeline only from shortly before its last event. An earlier part is
+/// believed unless the entry is still waiting, or is known to have begun later.
 fn sounded(room: &Room, claim: &wire::HeardSpan, now: SharedTime) -> Vec<Range<i64>> {
     let id = EntryId(claim.entry);
     let now_ms = now.as_millis();
@@ -294,6 +302,7 @@ fn sounded(room: &Room, claim: &wire::HeardSpan, now: SharedTime) -> Vec<Range<i
     if claimed.is_empty() {
         return Vec::new();
     }
+
     let mut parts = Vec::new();
     let mut forgotten = None;
     let mut first_position = None;
@@ -308,12 +317,18 @@ fn sounded(room: &Room, claim: &wire::HeardSpan, now: SharedTime) -> Vec<Range<i
             parts.extend(span.playing.then_some(part));
         }
     }
-    parts.extend(forgotten.filter(|_| match first_position {
+
+    let may_have_sounded = || match first_position {
         Some(position) => position > Flicks::ZERO,
         None => {
             room.has_issued(id) && room.position_at(id, now.max(room.last_effective())).is_none()
         }
-    }));
+    };
+    if let Some(part) = forgotten
+        && may_have_sounded()
+    {
+        parts.push(part);
+    }
     parts.retain(|part| !part.is_empty());
     parts
 }

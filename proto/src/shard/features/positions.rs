@@ -1,6 +1,7 @@
 //! Saves where people stop in spoken items, and starts their queue entries there.
 //!
-//! Players report what they hear. A person's own pause, seek or skip also counts, since their device may be only a remote control.
+//! Players report what they hear. A person's own pause, seek or skip also counts, since their
+//! device may be only a remote control.
 
 use super::export::Field;
 use super::{Feature, Rooms, Upkeep, episodes};
@@ -21,8 +22,9 @@ use crate::wire::log::v1 as log;
 const COMMENT_BYTES_MAX: usize = 500;
 /// An episode is finished when no more than this is left of it, and no more than a twentieth.
 const CREDITS_MS: u32 = 15_000;
-/// So long before an entry starts by itself, its seek is scheduled, and listeners fetch the audio there. Commands cannot take
-/// effect before a scheduled event, so this also is the longest that they wait for it.
+/// So long before an entry starts by itself, its seek is scheduled, and listeners fetch the audio
+/// there. Commands cannot take effect before a scheduled event, so this also is the longest that
+/// they wait for it.
 const RESUME_LEAD: Flicks = Flicks::from_millis(1_500);
 
 /// What positions may ask of the rest of the shard.
@@ -62,7 +64,8 @@ impl Feature for Positions {
 }
 
 impl Positions {
-    /// A person's last position in an item. For a spoken one, other items with the same sound count too.
+    /// A person's last position in an item. For a spoken one, other items with the same sound count
+    /// too.
     #[doc(hidden)]
     pub fn position_in(
         &self,
@@ -74,8 +77,8 @@ impl Positions {
         own.max_by_key(|position| position.changed)
     }
 
-    /// For each entry that was to start at a position and is about to start or no longer waiting at `now`, the change that
-    /// settles it.
+    /// For each entry that was to start at a position and is about to start or no longer waiting at
+    /// `now`, the change that settles it.
     #[doc(hidden)]
     pub fn due_resumes(&self, core: &Core, now: SharedTime) -> Vec<log::ResumeEntry> {
         let due = self
@@ -111,11 +114,13 @@ pub(in crate::shard) fn set_position(
         let message = format!("a comment may have {COMMENT_BYTES_MAX} bytes; shorten it");
         return Err(Rejection::other(ErrorCode::Limit, message));
     }
+
     // Somebody else's episode, heard in a room.
     let heard = cx.library.item(id).filter(|item| {
         let mut rooms = item.track.into_iter().flat_map(|track| cx.uses.rooms_with(track));
         cx.library.is_spoken(id) && rooms.any(|code| cx.may_enter(person.id(), code).is_ok())
     });
+
     let item = match heard {
         Some(item) => item,
         None => cx.view().item_for(&cx.view().viewer(person.id(), sender.operates, None), id)?,
@@ -147,6 +152,7 @@ pub(in crate::shard) fn append_command(
         // A limit on positions must not refuse the command.
         cx.positions_mut().put(by, position).ok();
     }
+
     let episodes = match kind {
         EventKind::Shuffled { .. } => episodes::waiting_episodes(cx, code, times),
         _ => Vec::new(),
@@ -169,7 +175,8 @@ fn current_entry(core: &Core, code: &RoomCode, times: Times) -> Option<EntryId> 
     room.at(times.effective_in(room)).entry.map(|entry| entry.id)
 }
 
-/// Makes a queued entry start where `by` or the person who added it has stopped, whichever was later.
+/// Makes a queued entry start where `by` or the person who added it has stopped, whichever was
+/// later.
 pub(in crate::shard) fn return_to_position(
     cx: &mut dyn Context,
     code: &RoomCode,
@@ -191,7 +198,8 @@ pub(in crate::shard) fn return_to_position(
     start_at_position(cx, code, id, person, times)
 }
 
-/// Makes a new entry start at the position of the person who added it: now if it is current, else when its turn comes.
+/// Makes a new entry start at the position of the person who added it: now if it is current, else
+/// when its turn comes.
 pub(in crate::shard) fn start_at_position(
     cx: &mut dyn Context,
     code: &RoomCode,
@@ -211,6 +219,7 @@ pub(in crate::shard) fn start_at_position(
         reported: false,
         ..saved.clone()
     };
+
     let id = ItemId(saved.item);
     cx.positions_mut().put(by, saved).ok()?;
     resume(cx, by, id, times).map(|(_, event)| event)
@@ -242,7 +251,11 @@ fn resume(
     let saved = saved.filter(|it| !is_ahead(cx, it, times.audible))?.clone();
     let settled = log::StoredPosition { room: String::new(), entry: 0, ..saved.clone() };
     cx.positions_mut().put(person, settled).ok()?;
-    let code = RoomCode::parse(&saved.room).ok().filter(|_| !saved.finished)?;
+    if saved.finished {
+        return None;
+    }
+
+    let code = RoomCode::parse(&saved.room).ok()?;
     let room = cx.room(&code)?;
     let entry = EntryId(saved.entry);
     let by = room.entry(entry)?.added_by.clone();
@@ -251,13 +264,15 @@ fn resume(
     if is_there && cx.level >= FeatureLevel::RESUME {
         return None;
     }
+
     let seek = Command::Seek { entry, position };
     let kind = room.judge(cx.level, &seek, &by, None, times.effective_in(room)).ok()??;
     let event = cx.append(&code, kind, &by, times);
     Some((code, event))
 }
 
-/// When the entry that is to start at a position follows the current song, if that is within [`RESUME_LEAD`].
+/// When the entry that is to start at a position follows the current song, if that is within
+/// [`RESUME_LEAD`].
 fn imminent_start(
     core: &Core,
     position: &log::StoredPosition,
@@ -301,6 +316,7 @@ fn position_set_by(
         EventKind::WentBack { .. } => core.level >= FeatureLevel::RESUME,
         _ => false,
     };
+
     let stops = leaves || matches!(kind, EventKind::Paused { .. });
     let at = match kind {
         EventKind::Sought { position, .. } => *position,
@@ -314,6 +330,7 @@ fn position_set_by(
         _ if stops && current.playing && has_resumed => current.position,
         _ => return None,
     };
+
     let position_ms = ((at.as_nanos() + 500_000) / 1_000_000) as u32;
     // Commands carry no date.
     Some(moved(core, by, item, position_ms, item.added_unix, times))
@@ -342,8 +359,10 @@ fn moved(
 }
 
 fn with_twins(core: &Core, item: &Item) -> Vec<ItemId> {
-    match item.track.filter(|_| core.library.is_spoken(item.id)) {
-        Some(track) => core.library.items_of(track).map(|twin| twin.id).collect(),
-        None => vec![item.id],
+    match item.track {
+        Some(track) if core.library.is_spoken(item.id) => {
+            core.library.items_of(track).map(|twin| twin.id).collect()
+        }
+        _ => vec![item.id],
     }
 }

@@ -1,6 +1,7 @@
 //! What a room's owner sets up in advance: weekly times, announcements, and the text on the wall.
 //!
-//! The leader works out what is due, and proposes it. Each occurrence is one log entry, which both acts and marks it as done.
+//! The leader works out what is due, and proposes it. Each occurrence is one log entry, which both
+//! acts and marks it as done.
 
 mod alarms;
 mod clips;
@@ -201,6 +202,7 @@ impl Schedules {
                 return Ok(None);
             }
         }
+
         // Clients learn of a change by the revision.
         let times = times.without_lead();
         let event = cx.append(code, EventKind::OrderChanged, &Author::upkeep(), times);
@@ -270,7 +272,8 @@ fn set_wall_text(schedule: &mut StoredSchedule, text: &str, by: &Author) -> Resu
     Ok(())
 }
 
-/// Joins the events of each room. Later steps of `apply` add to a room's first list, which must thus be its only one.
+/// Joins the events of each room. Later steps of `apply` add to a room's first list, which must
+/// thus be its only one.
 fn by_room(steps: Vec<(RoomCode, Vec<Event>)>) -> Vec<(RoomCode, Vec<Event>)> {
     let mut rooms: Vec<(RoomCode, Vec<Event>)> = Vec::new();
     for (code, events) in steps.into_iter().filter(|(_, events)| !events.is_empty()) {

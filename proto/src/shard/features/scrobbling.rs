@@ -70,7 +70,8 @@ impl Scrobbling {
     /// An item as a listen without a time. `None` if it is not scrobbled.
     pub fn listen_of(&self, core: &Core, id: ItemId) -> Option<log::Listen> {
         let item = core.library.item(id)?;
-        // A file that was heard before it became an episode has a second item, which gets the plays.
+        // A file that was heard before it became an episode has a second item, which gets the
+        // plays.
         let mut same_file = item.track.into_iter().flat_map(|track| core.library.items_of(track));
         if same_file.any(|other| core.library.is_spoken(other.id)) {
             return None;
@@ -78,7 +79,8 @@ impl Scrobbling {
         scrobbling::listen_of(&item.details())
     }
 
-    /// Queues a play when it becomes long enough, which happens once. `before_ms` of it had been recorded earlier.
+    /// Queues a play when it becomes long enough, which happens once. `before_ms` of it had been
+    /// recorded earlier.
     pub(in crate::shard) fn scrobble(
         &mut self,
         core: &Core,
@@ -110,6 +112,7 @@ fn exported(scrobbler: &Scrobbler) -> Value {
             ("album", Value::text(&listen.album)),
         ])
     });
+
     Value::record([
         ("service", Value::Text(shown.service)),
         ("url", Value::Text(shown.url)),

@@ -1,4 +1,5 @@
-//! Applies changes of speakers. Each works on a copy of the account's list, which is stored only if the change succeeds.
+//! Applies changes of speakers. Each works on a copy of the account's list, which is stored only if
+//! the change succeeds.
 
 mod context;
 mod handoffs;
@@ -104,13 +105,15 @@ impl Speakers {
         self.speaker_list_with(core, person, "")
     }
 
-    /// A bridge that plays its own room takes no part in hand-offs, and is listed only for itself, as `run`.
+    /// A bridge that plays its own room takes no part in hand-offs, and is listed only for itself,
+    /// as `run`.
     fn speaker_list_with(&self, core: &Core, person: PersonId, run: &str) -> wire::SpeakerList {
         let account = self.of(person);
         let plays = |room: &str| {
             let room = RoomCode::parse(room).ok().and_then(|code| core.room(&code));
             room.is_some_and(|room| room.is_sounding())
         };
+
         let sounding = account.into_iter().flat_map(AccountSpeakers::sounding);
         let latest = sounding.max_by_key(|speaker| (plays(&speaker.room), speaker.at_ms));
         let all = account.into_iter().flat_map(|account| &account.speakers);
@@ -118,6 +121,7 @@ impl Speakers {
             let device = if it.is_borrowed { String::new() } else { it.device.clone() };
             wire::Speaker { device, ..it.clone() }
         });
+
         wire::SpeakerList {
             revision: account.map_or(self.revision, |account| account.revision),
             speakers: shown.collect(),
@@ -185,6 +189,7 @@ impl Speakers {
             Kind::Rewind(_) | Kind::SetCap(_) | Kind::OpenRoom(_) | Kind::Share(_) => {}
             Kind::SetSleep(_) | Kind::EndSleep(_) => {}
         }
+
         self.store_speakers(cx, person, account, kind, edit);
         self.release_unused(cx, person, edit);
         Ok(())
@@ -252,6 +257,7 @@ fn new_speaker(
             .map_err(Malformed::from)?;
         &attach.name
     };
+
     Ok(wire::Speaker {
         id: attach.speaker.clone(),
         name: name.clone(),

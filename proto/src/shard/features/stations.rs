@@ -1,4 +1,5 @@
-//! The radio stations that accounts have saved. An address may hold a password, so nobody sees another person's.
+//! The radio stations that accounts have saved. An address may hold a password, so nobody sees
+//! another person's.
 
 use std::sync::Arc;
 
@@ -116,7 +117,8 @@ impl StationLists {
     }
 }
 
-/// Leaves out the addresses that the list has, so a file can be imported again. `total` counts the stations of all people.
+/// Leaves out the addresses that the list has, so a file can be imported again. `total` counts the
+/// stations of all people.
 fn add(list: &mut SavedStations, new: &[SavedStation], total: usize) -> Result<Count, Rejection> {
     let mut added = 0;
     for station in new {
@@ -146,6 +148,7 @@ fn edit(list: &mut SavedStations, changes: &log::StationEdit) -> Result<(), Reje
         homepage: changes.homepage.clone().unwrap_or(old.homepage),
         ..old
     };
+
     check(&station)?;
     if let Some(other) =
         list.stations.iter().find(|it| it.url == station.url && it.id != station.id)

@@ -1,4 +1,5 @@
-//! Wishes: songs that people did not find in the library. A wish list belongs to the host, so it outlasts the room.
+//! Wishes: songs that people did not find in the library. A wish list belongs to the host, so it
+//! outlasts the room.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -31,7 +32,8 @@ const NAMES_MAX: usize = 20;
 /// The most wishes on all lists together, which take at most 50 MB.
 const ALL_WISHES_MAX: usize = 20_000;
 
-/// The wish lists, by host. An empty list stays, so that no id is used twice, and counts as one wish.
+/// The wish lists, by host. An empty list stays, so that no id is used twice, and counts as one
+/// wish.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct WishLists(OrdMap<String, Arc<StoredWishList>>);
 
@@ -72,6 +74,7 @@ impl Feature for WishLists {
                 ("added_unix", Value::Signed(wish.added_unix)),
             ])
         });
+
         let own = self.wishes_by(user).into_iter().map(|wish| {
             Value::record([
                 ("text", Value::text(&wish.text)),
@@ -161,6 +164,7 @@ impl WishLists {
         {
             return Ok(Id(wish.id));
         }
+
         let own = list.wishes.iter().filter(|wish| wish.by.contains(&person)).count();
         if own >= OWN_WISHES_MAX && person != list.host {
             return Err(full(OWN_WISHES_MAX, "wishes from one person"));
@@ -173,6 +177,7 @@ impl WishLists {
             let text = text.to_owned();
             list.wishes.push(StoredWish { id, text, by: Vec::new(), added_unix });
         }
+
         list.wishes[at].by.push(person);
         let id = Id(list.wishes[at].id);
         self.put(list);
@@ -219,7 +224,8 @@ impl WishLists {
         Ok(())
     }
 
-    /// Deletes a person's own list. Their wishes stay without their name, because guests are forgotten when they log out.
+    /// Deletes a person's own list. Their wishes stay without their name, because guests are
+    /// forgotten when they log out.
     fn forget(&mut self, user: &User) {
         let person = user.to_string();
         self.0.remove(&person);

@@ -14,11 +14,12 @@ use crate::shard::Core;
 use crate::shard::features::View;
 
 impl<'a> View<'a> {
-    /// What a caller may see. `person` is `None` without a login; then `operates` says whether they may operate the cluster.
+    /// What a caller may see. `person` is `None` without a login; then `operates` says whether they
+    /// may operate the cluster.
     ///
-    /// If the owner of `room` allows it, a guest sees the owner's sources, except those that are dropped, or restricted and not
-    /// opened to the room. Without a room, each of the guest's rooms counts.
-    /// The room's region and its rule on explicit songs apply to everybody.
+    /// If the owner of `room` allows it, a guest sees the owner's sources, except those that are
+    /// dropped, or restricted and not opened to the room. Without a room, each of the guest's rooms
+    /// counts. The room's region and its rule on explicit songs apply to everybody.
     pub(in crate::shard) fn viewer(
         self,
         person: Option<PersonId>,
@@ -34,11 +35,13 @@ impl<'a> View<'a> {
                 scope: Scope { limits, ..self.core.own_scope(person, operates) },
             };
         };
+
         let is_open = |code: &&RoomCode| {
             room.is_none_or(|room| room == *code)
                 && self.core.library.room(code).is_some_and(|room| room.guests_search)
                 && self.core.may_enter(person, code).is_ok()
         };
+
         let mut scope = Scope { limits, ..self.core.own_scope(person, false) };
         for code in guest.rooms.keys().filter(is_open) {
             if let Some(owner) = self.core.room(code).and_then(|room| room.owner()) {
@@ -54,7 +57,8 @@ impl<'a> View<'a> {
         Viewer { person, scope }
     }
 
-    /// Whether a viewer may look at an item and queue it: they see it, or it is an unshared upload of theirs or in their lists.
+    /// Whether a viewer may look at an item and queue it: they see it, or it is an unshared upload
+    /// of theirs or in their lists.
     pub(in crate::shard) fn may_use(self, viewer: &Viewer, item: &Item) -> bool {
         self.has_access(viewer, item) && viewer.scope.limits.on_item(item).is_none()
     }
@@ -73,8 +77,8 @@ impl<'a> View<'a> {
             || item.source.is_none() && (holds() || uploaded() || is_shared())
     }
 
-    /// An item that a viewer may use. The refusal names a region or a room's rule, but without access to the item it does not tell
-    /// whether that exists.
+    /// An item that a viewer may use. The refusal names a region or a room's rule, but without
+    /// access to the item it does not tell whether that exists.
     pub(in crate::shard) fn item_for(
         self,
         viewer: &Viewer,
@@ -88,8 +92,8 @@ impl<'a> View<'a> {
         }
     }
 
-    /// The songs of a selection that a viewer may use and that are not missing. With `is_ordered` they come in the selection's order,
-    /// which takes longer.
+    /// The songs of a selection that a viewer may use and that are not missing. With `is_ordered`
+    /// they come in the selection's order, which takes longer.
     pub(in crate::shard) fn members(
         self,
         viewer: &Viewer,
@@ -99,7 +103,8 @@ impl<'a> View<'a> {
         self.members_with(viewer, selection, is_ordered, false)
     }
 
-    /// Whether an item counts as one of a selection. With `waits`, so does a missing one whose file is expected back.
+    /// Whether an item counts as one of a selection. With `waits`, so does a missing one whose file
+    /// is expected back.
     pub(in crate::shard) fn is_member(self, item: &Item, waits: bool) -> bool {
         self.state_of(item) != ItemState::Missing
             || waits && self.core.library.is_unreachable(item.id)
@@ -126,6 +131,7 @@ impl<'a> View<'a> {
                 self.core.library.items_of(track).filter(is_seen).take(1).collect()
             }
         };
+
         items.retain(|item| self.is_member(item, waits));
         self.keep_best_encodings(&mut items);
         if is_ordered {
@@ -135,7 +141,8 @@ impl<'a> View<'a> {
         items.into_iter().map(|item| Member { key: key(item), item }).collect()
     }
 
-    /// What a cursor queues of a selection. Spoken items play only in order, and never as part of the whole library.
+    /// What a cursor queues of a selection. Spoken items play only in order, and never as part of
+    /// the whole library.
     pub(in crate::shard) fn members_to_play(
         self,
         viewer: &Viewer,
@@ -198,6 +205,7 @@ impl Core {
             let is_listed = |all: &BTreeSet<PersonId>| person.is_some_and(|id| all.contains(&id));
             !operates && !source.accounts.as_ref().is_none_or(is_listed)
         };
+
         let mut scope = Scope::default();
         scope
             .barred
@@ -209,7 +217,8 @@ impl Core {
         scope
     }
 
-    /// The spoken item that a track is for a person: their own episode, else a shared one, else anybody's.
+    /// The spoken item that a track is for a person: their own episode, else a shared one, else
+    /// anybody's.
     pub(in crate::shard) fn spoken_item_of(
         &self,
         person: &Author,
@@ -219,15 +228,16 @@ impl Core {
         spoken.min_by_key(|item| (!item.is_episode_of(person), item.is_hidden, !item.is_episode()))
     }
 
-    /// Whether all visible items of a track are outside a scope. Identical files share a track, so one item within the scope is
-    /// enough.
+    /// Whether all visible items of a track are outside a scope. Identical files share a track, so
+    /// one item within the scope is enough.
     pub(in crate::shard) fn is_track_outside(&self, scope: &Scope, track: TrackId) -> bool {
         let items = self.library.items_of(track).filter(|item| !item.is_hidden);
         items.map(|item| scope.includes(item)).max() == Some(false)
     }
 }
 
-/// Albums by their earliest date, and their songs by disc and number. Ids break ties: a scan assigns them in the order of the files.
+/// Albums by their earliest date, and their songs by disc and number. Ids break ties: a scan
+/// assigns them in the order of the files.
 fn sort_by_album(items: &mut [&Arc<Item>]) {
     let mut albums = BTreeMap::new();
     for item in items.iter() {

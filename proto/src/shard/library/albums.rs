@@ -57,13 +57,15 @@ impl<'a> View<'a> {
 }
 
 impl Catalog<'_> {
-    /// Answers with the number of items that had changed since the proposer read them. Those are left alone.
+    /// Answers with the number of items that had changed since the proposer read them. Those are
+    /// left alone.
     pub(super) fn regroup_items(&mut self, batch: &log::RegroupItems) -> Result<Count, Rejection> {
         let mut checked = Vec::with_capacity(batch.items.len());
         for new in &batch.items {
             let details = new.details.as_ref().ok_or(Malformed::Missing("the details"))?;
             checked.push((ItemId(new.item), new.if_hash, details.to_stored()?, details.explicit));
         }
+
         let mut outdated = 0;
         for (id, hash, details, is_explicit) in checked {
             if self.core.library.item(id).is_some_and(|item| item.details_hash() == hash) {

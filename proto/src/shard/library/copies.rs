@@ -35,7 +35,8 @@ impl View<'_> {
         }
     }
 
-    /// The songs of the library whose sound only their source has, and which a backup therefore lacks.
+    /// The songs of the library whose sound only their source has, and which a backup therefore
+    /// lacks.
     pub(in crate::shard) fn uncopied_count(self) -> usize {
         self.core
             .library
@@ -47,7 +48,10 @@ impl View<'_> {
 
 impl Core {
     fn state_of_file(&self, item: &Item) -> ItemState {
-        match item.source.filter(|_| !item.is_missing).and_then(|id| self.library.source(id)) {
+        if item.is_missing {
+            return ItemState::Missing;
+        }
+        match item.source.and_then(|id| self.library.source(id)) {
             Some(source) if source.is_online && !self.library.is_unreachable(item.id) => {
                 ItemState::Indexed
             }
@@ -76,7 +80,8 @@ impl Core {
             && item.track.is_some_and(|track| self.uses.rooms_with(track).next().is_none())
     }
 
-    /// Clears a forgotten track from its items. Only items that do not pin it can still refer to it.
+    /// Clears a forgotten track from its items. Only items that do not pin it can still refer to
+    /// it.
     pub(in crate::shard) fn forget_copy(&mut self, track: TrackId) {
         for id in self.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
             self.edit_item(id, |item| item.track = None);
@@ -132,11 +137,13 @@ impl Catalog<'_> {
         if old.details().file_version() != verified.file_version {
             return Err(file_changed());
         }
+
         self.set_copy(copy, times)?;
         let is_same = self.core.library.item(id).is_some_and(|item| item.track == old.track);
         if !is_same && old.copy_state == CopyState::Moved {
             self.set_aside(&old, &old);
         }
+
         self.core.edit_item(id, |item| {
             item.copy_state = CopyState::Verified;
             if is_same {

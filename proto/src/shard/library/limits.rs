@@ -9,7 +9,8 @@ use crate::shard::Core;
 use crate::shard::features::View;
 
 impl View<'_> {
-    /// As [`Shard::viewer`], for searching and browsing. A room's rules hide nothing there, so that adding a song can name the reason.
+    /// As [`Shard::viewer`], for searching and browsing. A room's rules hide nothing there, so that
+    /// adding a song can name the reason.
     pub(in crate::shard) fn browsing_viewer(
         self,
         person: Option<PersonId>,
@@ -27,7 +28,8 @@ impl View<'_> {
         viewer
     }
 
-    /// Why a viewer may not use the first song of a selection that regions or a room's rules keep from them.
+    /// Why a viewer may not use the first song of a selection that regions or a room's rules keep
+    /// from them.
     pub(in crate::shard) fn restriction_in(
         self,
         viewer: &Viewer,
@@ -39,7 +41,8 @@ impl View<'_> {
 }
 
 impl Core {
-    /// A guest has the region of the room, or else that of its owner. Outside of rooms, an operator needs none.
+    /// A guest has the region of the room, or else that of its owner. Outside of rooms, an operator
+    /// needs none.
     pub(in crate::shard) fn limits(
         &self,
         person: Option<PersonId>,

@@ -13,7 +13,8 @@ use crate::shard::features::Rooms as _;
 use crate::shard::{Applied, Times};
 
 impl Catalog<'_> {
-    /// Makes a change that may give these items other tags, and passes those on to the rooms that have queued them.
+    /// Makes a change that may give these items other tags, and passes those on to the rooms that
+    /// have queued them.
     pub(super) fn with_retags<T>(
         &mut self,
         items: impl Iterator<Item = ItemId>,
@@ -31,6 +32,7 @@ impl Catalog<'_> {
             rooms.extend(self.core.uses.rooms_with(track).cloned());
             before.entry(track).or_default().push(Arc::clone(item));
         }
+
         let changed = change(self);
         let times = times.without_lead();
         let by = Author::upkeep();
@@ -52,7 +54,8 @@ impl Catalog<'_> {
         changed
     }
 
-    /// `None` if the tags are the same, the file has other audio now, or the entry has a title that `old` did not give it.
+    /// `None` if the tags are the same, the file has other audio now, or the entry has a title that
+    /// `old` did not give it.
     fn retagged_entry(&self, entry: &Entry, old: &Item) -> Option<Entry> {
         let new = self.core.library.item(old.id).filter(|new| new.track == old.track)?;
         let was = old.retagged(Arc::clone(&entry.song));

@@ -26,6 +26,7 @@ impl Catalog<'_> {
         if let Some(expected) = set.if_node.filter(|node| *node != reader) {
             return Err(Rejection::Stale { number: expected, last: reader });
         }
+
         let (id, source) = match self.core.library.source_named(&set.name) {
             Some((id, source)) if !source.is_forgotten => (id, source.clone()),
             _ if self.core.library.sources().count() >= SOURCES_MAX => {
@@ -33,7 +34,8 @@ impl Catalog<'_> {
             }
             Some((id, source)) => (id, Source { is_forgotten: false, ..source.clone() }),
             None => {
-                // A folder that was not recognised as `NAME` becomes `NAME@2`, and may hold the same songs.
+                // A folder that was not recognised as `NAME` becomes `NAME@2`, and may hold the
+                // same songs.
                 let namesake = set
                     .name
                     .split_once('@')
@@ -47,13 +49,15 @@ impl Catalog<'_> {
                 )
             }
         };
+
         let is_dropped = source.is_dropped && !set.online;
         let source = Source { is_dropped, is_restored: false, ..source };
         self.core.put_source(id, Source { node: set.node, is_online: set.online, ..source });
         Ok(id)
     }
 
-    /// Answers with the source's new count of batches, and the id of the first new item. The others follow it.
+    /// Answers with the source's new count of batches, and the id of the first new item. The others
+    /// follow it.
     pub(super) fn index_files(
         &mut self,
         batch: &log::IndexFiles,
@@ -68,6 +72,7 @@ impl Catalog<'_> {
             let details = file.details.as_ref().ok_or(Malformed::Missing("the details"))?;
             files.push((ItemId(file.item), details.to_stored()?));
         }
+
         let answer = Revised {
             revision: source.batches + 1,
             value: Id(u64::from(self.core.library.last_item) + 1),
@@ -78,6 +83,7 @@ impl Catalog<'_> {
                 self.core.edit_item(missing, |item| item.is_missing = true);
             }
         }
+
         let follows_folders = self.core.level >= FeatureLevel::HOUSEHOLD;
         let copied = if follows_folders { self.arrivals_from_copied(batch) } else { 0 };
         for (item, details) in files {
@@ -94,14 +100,17 @@ impl Catalog<'_> {
                 self.take_over_file(item, &found);
             }
         }
+
         for merge in &batch.merges {
             match follows_folders {
                 true => self.merge_items(ItemId(merge.keep), ItemId(merge.drop), false),
                 false => self.merge(ItemId(merge.keep), ItemId(merge.drop)),
             }
         }
-        for merge in batch.doubles.iter().filter(|_| follows_folders) {
-            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), true);
+        if follows_folders {
+            for merge in &batch.doubles {
+                self.merge_items(ItemId(merge.keep), ItemId(merge.drop), true);
+            }
         }
         self.keep_copying(id, copied);
         Ok(answer)
@@ -113,7 +122,8 @@ impl Catalog<'_> {
             return;
         }
         self.core.edit_item(id, |item| {
-            let copy = item.track.filter(|_| item.details().sound() == found.details().sound());
+            let is_same_sound = item.details().sound() == found.details().sound();
+            let copy = if is_same_sound { item.track } else { None };
             item.track = found.track.or(copy);
             item.is_explicit = found.is_explicit;
             if item.regions.is_empty() {
@@ -161,6 +171,7 @@ impl Catalog<'_> {
             let message = "this source is online; restart its node without its --music or --subsonic flag first";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
+
         let limits = |item: &Item| item.source == Some(id) || item.restricted_by().contains(&id);
         if source.is_forgotten && !change.forget && !self.core.library.items().any(|it| limits(it))
         {
@@ -173,11 +184,13 @@ impl Catalog<'_> {
             let accounts = accounts.collect::<Result<_, _>>().map_err(Malformed::from)?;
             source.accounts = is_restricted.then_some(accounts);
         }
+
         source.copies_all = change.copy_all.unwrap_or(source.copies_all);
         if change.forget && self.core.level >= FeatureLevel::HOUSEHOLD {
             self.forget_source(id, source);
             return Ok(());
         }
+
         self.core.put_source(id, source);
         let before = self.core.library.clone();
         let items = before.items().filter(|item| item.source == Some(id));

@@ -29,6 +29,7 @@ impl Catalog<'_> {
         if sender.kind == Some(Kind::Guest) {
             return Err(Denial::NeedsAccount.into());
         }
+
         // The item of somebody's episode stays theirs.
         let is_free = |item: &Item| item.details().spoken.is_none_or(|spoken| spoken.key == 0);
         let known = self
@@ -40,12 +41,14 @@ impl Catalog<'_> {
         if let Some(shared) = known.as_ref().filter(|item| !item.is_hidden) {
             return Ok(shared.id);
         }
+
         self.view().expect_uploader(sender, track)?;
         let regions = known.as_ref().map(|item| item.regions.clone()).unwrap_or_default();
         let id = match known {
             Some(item) => item.id,
             None => self.core.expect_space_for(1).map(|()| self.core.next_item_id())?,
         };
+
         let uploader = Some(sender.key()).filter(|key| *key != Author::default());
         self.core.put_item(Item {
             track: Some(track),
@@ -56,7 +59,8 @@ impl Catalog<'_> {
         Ok(id)
     }
 
-    /// Hides the items, so that scans do not bring them back and playlists keep their titles. Answers with their number.
+    /// Hides the items, so that scans do not bring them back and playlists keep their titles.
+    /// Answers with their number.
     pub(super) fn remove_items(
         &mut self,
         remove: &log::RemoveItems,
@@ -74,11 +78,14 @@ impl Catalog<'_> {
                 return Err(Rejection::other(ErrorCode::Forbidden, message));
             }
         }
+
         for id in &remove.items {
             self.core.edit_item(ItemId(*id), |item| {
                 item.is_hidden = true;
                 item.uploader = None;
-                item.track = item.track.filter(|_| item.source.is_none());
+                if item.source.is_some() {
+                    item.track = None;
+                }
             });
         }
         Ok(Count::of(remove.items.len()))
@@ -86,7 +93,8 @@ impl Catalog<'_> {
 }
 
 impl View<'_> {
-    /// Uploads without a login have no recorded uploader, so anybody without a login may share those.
+    /// Uploads without a login have no recorded uploader, so anybody without a login may share
+    /// those.
     pub(in crate::shard) fn expect_uploader(
         self,
         sender: &Sender,
@@ -109,8 +117,9 @@ impl View<'_> {
 }
 
 impl Core {
-    /// The item of a queue entry's track. An upload that is not in the catalog gets a hidden item, which keeps its tags for good and its
-    /// bytes only while it is held. The caller checks that the person may hear the track.
+    /// The item of a queue entry's track. An upload that is not in the catalog gets a hidden item,
+    /// which keeps its tags for good and its bytes only while it is held. The caller checks that
+    /// the person may hear the track.
     pub(crate) fn item_for_track(
         &mut self,
         id: TrackId,
@@ -132,6 +141,7 @@ impl Core {
             explicit: track.explicit,
             ..Default::default()
         };
+
         let details = details.to_stored()?;
         self.expect_space_for(1)?;
         let item = self.next_item_id();
@@ -143,7 +153,8 @@ impl Core {
         Ok(item)
     }
 
-    /// A playlist or the likes of `holder` name an item once more. An upload is then kept, and a file is copied while the budget lasts.
+    /// A playlist or the likes of `holder` name an item once more. An upload is then kept, and a
+    /// file is copied while the budget lasts.
     pub(crate) fn hold_item(&mut self, id: ItemId, holder: Option<PersonId>) {
         self.keeping_pins(id, |library| *library.holds.entry((id, holder)).or_default() += 1);
     }

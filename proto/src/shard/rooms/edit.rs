@@ -30,6 +30,7 @@ impl RoomEditor<'_> {
         {
             self.evenings.expect_requests_open(code)?;
         }
+
         let song = match command {
             Command::Enqueue { track, title, .. } => {
                 self.core.expect_available(*track, user, code)?;
@@ -65,11 +66,21 @@ impl RoomEditor<'_> {
             return Ok(events);
         }
 
+        self.edit_queue(&command, validated?, act)
+    }
+
+    /// Applies a command that concerns neither live sound nor an order.
+    fn edit_queue(
+        &mut self,
+        command: &Command,
+        mut validated: Option<EventKind>,
+        act: Act<'_>,
+    ) -> Result<Vec<Event>, Rejection> {
+        let Act { code, by: user, times } = act;
         let room = &self.core.rooms[code];
-        let mut validated = validated?;
-        validated
-            .iter()
-            .try_for_each(|kind| self.deferred.expect_confirmed(self.core, room, kind))?;
+        if let Some(kind) = &validated {
+            self.deferred.expect_confirmed(self.core, room, kind)?;
+        }
         if let Some(EventKind::Enqueued { before: before @ None, .. }) = &mut validated {
             *before =
                 self.core.library.rooms.first_background_entry(room, times.effective_in(room));
@@ -80,6 +91,7 @@ impl RoomEditor<'_> {
             }
             self.core.library.rooms.clear_cursors(code);
         }
+
         let Some(kind) = validated else { return Ok(Vec::new()) };
         self.core.expect_within_limits(code, &kind, user)?;
         if let EventKind::MemberChanged { person, change: MemberChange::Ban } = &kind {

@@ -1,4 +1,5 @@
-//! A recap is the set list as of the last song. A guest's part of it begins with their arrival, as their history does.
+//! A recap is the set list as of the last song. A guest's part of it begins with their arrival, as
+//! their history does.
 
 use super::{Evenings, set_list};
 use crate::author::User;
@@ -41,11 +42,13 @@ impl Evenings {
         Ok(recap.songs.get(first..).filter(|songs| !songs.is_empty()).map(|songs| (recap, songs)))
     }
 
-    /// A recap expects its last song to play to the end. If that was cut short, a guest who arrives now has not heard it.
+    /// A recap expects its last song to play to the end. If that was cut short, a guest who arrives
+    /// now has not heard it.
     pub(in crate::shard) fn end_recap_songs(&mut self, core: &Core, code: &RoomCode, times: Times) {
-        let Some(room) = core.room(code).filter(|_| core.level >= FeatureLevel::TRUST) else {
+        if core.level < FeatureLevel::TRUST {
             return;
-        };
+        }
+        let Some(room) = core.room(code) else { return };
         let Some(evening) = self.get(code) else { return };
         let now = times.effective_in(room);
         let current = room.at(now).entry.map(|entry| entry.id.0);
@@ -54,6 +57,7 @@ impl Evenings {
         if !recaps.flat_map(|recap| &recap.songs).any(is_cut) {
             return;
         }
+
         self.edit_evening(core, code, |evening| {
             let recaps = evening.recap.iter_mut().chain(&mut evening.earlier_recap);
             for song in recaps.flat_map(|recap| &mut recap.songs).filter(|song| is_cut(song)) {
@@ -62,7 +66,8 @@ impl Evenings {
         });
     }
 
-    /// For an export: each room whose set list or recap names a person, with their requests there. Looks at all rooms.
+    /// For an export: each room whose set list or recap names a person, with their requests there.
+    /// Looks at all rooms.
     pub fn evenings_of(&self, user: &User) -> Vec<(&RoomCode, Vec<&SetListSong>)> {
         let person = user.to_string();
         let mut found = Vec::new();
@@ -102,12 +107,14 @@ impl Evenings {
                 ..listed.unwrap_or_else(|| set_list::set_list_song(core, orders, code, entry, at))
             }
         });
+
         songs.iter_mut().for_each(|song| song.ended = song.ended.or(Some(at.0)));
         songs.extend(last);
         recap_of(room.name(), called_unix, songs)
     }
 
-    /// Reduces the evening of a room that is closing to its recap. Its members can still read the part that they could see.
+    /// Reduces the evening of a room that is closing to its recap. Its members can still read the
+    /// part that they could see.
     pub(super) fn keep_only_recap(&mut self, view: View<'_>, code: &RoomCode) {
         let Some(evening) = self.remove(code) else { return };
         let Some(mut recap) = final_recap(view.core, code, &evening) else { return };
@@ -153,7 +160,8 @@ fn recap_of(name: &str, called_unix: i64, mut songs: Vec<SetListSong>) -> Stored
     StoredRecap { name: name.to_owned(), called_unix, songs, readers: Vec::new() }
 }
 
-/// The recap of a room that is closing. If the music went on after the last song, it has the whole set list.
+/// The recap of a room that is closing. If the music went on after the last song, it has the whole
+/// set list.
 fn final_recap(core: &Core, code: &RoomCode, evening: &StoredEvening) -> Option<StoredRecap> {
     let recap = evening.recap.as_ref()?;
     let latest = |songs: &[SetListSong]| songs.last().map(|song| song.began);

@@ -1,6 +1,8 @@
-//! What a room has played this evening. Its history is too short for that, and has neither times nor upvotes.
+//! What a room has played this evening. Its history is too short for that, and has neither times
+//! nor upvotes.
 //!
-//! Songs begin without an event, so the set list catches up just before the room or its order changes.
+//! Songs begin without an event, so the set list catches up just before the room or its order
+//! changes.
 
 use super::{BREAK_SECS, Evenings};
 use crate::author::User;
@@ -17,11 +19,13 @@ use crate::wire::log::v1::{RecordPlays, SetListSong};
 /// The length of a set list, which is more than a day of music.
 const SONGS_MAX: usize = 500;
 const TEXT_BYTES_MAX: usize = 200;
-/// Every listener reports its plays, but one report in this interval is enough to date the set list.
+/// Every listener reports its plays, but one report in this interval is enough to date the set
+/// list.
 const DATED_EVERY_SECS: i64 = 60;
 
 impl Evenings {
-    /// Who requested an entry, or which list it came from. Both are empty if the set list has not recorded it.
+    /// Who requested an entry, or which list it came from. Both are empty if the set list has not
+    /// recorded it.
     pub fn origin_of(
         &self,
         core: &Core,
@@ -50,8 +54,8 @@ impl Evenings {
         };
         self.extend_set_list(view.core, orders, code, until);
         match *kind {
-            // A removed song leaves the set list, as it leaves the history. It may have been removed because it is not meant
-            // for guests.
+            // A removed song leaves the set list, as it leaves the history. It may have been
+            // removed because it is not meant for guests.
             EventKind::Removed { entry }
                 if self
                     .last_listed(code)
@@ -72,13 +76,15 @@ impl Evenings {
         code: &RoomCode,
         until: SharedTime,
     ) {
-        let Some(room) = core.room(code).filter(|_| core.level >= FeatureLevel::DAILY) else {
+        if core.level < FeatureLevel::DAILY {
             return;
-        };
+        }
+        let Some(room) = core.room(code) else { return };
         let is_idle = !room.is_playing() && self.last_listed(code).is_none();
         if is_idle || until <= room.last_effective() {
             return;
         }
+
         // What somebody hears alone is their history, which they can turn off.
         let is_alone = room.member_count() == 0 && core.is_personal(code);
         let spans = room.spans(room.last_effective()).take_while(|span| span.from < until);
@@ -106,7 +112,8 @@ impl Evenings {
         last.is_some_and(|it| it.entry == entry.0 && it.ended.is_none())
     }
 
-    /// Shared time stands still while all nodes are off. Reports of plays carry the date, and so reveal such a break.
+    /// Shared time stands still while all nodes are off. Reports of plays carry the date, and so
+    /// reveal such a break.
     pub(in crate::shard) fn date_set_list(
         &mut self,
         core: &Core,
@@ -120,6 +127,7 @@ impl Evenings {
         if passed_secs < DATED_EVERY_SECS || evening.songs.is_empty() {
             return;
         }
+
         let running_secs = (now.as_millis() - SharedTime(heard).as_millis()) / 1000;
         let was_off =
             evening.heard_unix != 0 && passed_secs.saturating_sub(running_secs) >= BREAK_SECS;
@@ -141,11 +149,13 @@ impl Evenings {
         if open == span.entry.as_ref().map(|entry| entry.id.0) && !is_after_break {
             return;
         }
+
         let heard = span.entry.as_ref().filter(|it| span.playing && !it.added_by.is_announcement());
         let song = heard.map(|entry| set_list_song(core, orders, code, entry, span.from));
         if open.is_none() && song.is_none() {
             return;
         }
+
         self.edit_evening(core, code, |evening| {
             if let Some(last) = evening.songs.last_mut() {
                 last.ended = last.ended.or(Some(span.from.0));
@@ -173,13 +183,14 @@ pub(super) fn set_list_song(
         let id = order.row_of(entry.id)?;
         order.current.clone().filter(|row| row.id == id).or_else(|| order.row(id))
     });
+
     // In an order, an entry without a row has come again by repeat.
     let is_request =
         row.as_ref().map_or(order.is_none(), |row| row.id.key().is_none() && !row.is_from_list);
     let by = Some(&entry.added_by).filter(|by| is_request && !by.is_automatic());
     let is_of_list = order.and_then(|it| it.row_of(entry.id)?.key()).is_some();
-    let list = order.and_then(|it| it.list());
-    let list = list.filter(|_| is_of_list && core.level >= FeatureLevel::CONTROLS);
+    let names_list = is_of_list && core.level >= FeatureLevel::CONTROLS;
+    let list = if names_list { order.and_then(|it| it.list()) } else { None };
     let of_track = || core.library.items_of(entry.track).next().map(|item| item.id);
     SetListSong {
         entry: entry.id.0,

@@ -14,10 +14,12 @@ use crate::wire::log::v1::{SetListSong, StoredEvening, StoredLastSong, StoredRec
 /// The weights of a song and of a reader: round numbers above what each takes in memory.
 const SONG_BYTES: u64 = 1024;
 const READER_BYTES: u64 = 128;
-/// Set lists grow by themselves, so they must not use up the rooms' budget. They get this fraction of it in addition.
+/// Set lists grow by themselves, so they must not use up the rooms' budget. They get this fraction
+/// of it in addition.
 const BUDGET_DIVISOR: u64 = 4;
 
-/// Empty below [`FeatureLevel::DAILY`](crate::level::FeatureLevel::DAILY). A clone shares all of it.
+/// Empty below [`FeatureLevel::DAILY`](crate::level::FeatureLevel::DAILY). A clone shares all of
+/// it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Evenings {
     rooms: OrdMap<RoomCode, Arc<StoredEvening>>,
@@ -92,7 +94,8 @@ impl Evenings {
         }
     }
 
-    /// Their requests remain, as by "someone". The recap of a closed room goes with its last reader.
+    /// Their requests remain, as by "someone". The recap of a closed room goes with its last
+    /// reader.
     pub(super) fn forget(&mut self, user: &User) {
         let person = user.to_string();
         let someone = User::new(None, FORGOTTEN_NAME).to_string();

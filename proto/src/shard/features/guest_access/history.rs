@@ -23,7 +23,8 @@ impl GuestAccess {
         })
     }
 
-    /// A guest is sent only the events after this revision. `None`: the person is not a guest of the room.
+    /// A guest is sent only the events after this revision. `None`: the person is not a guest of
+    /// the room.
     pub fn arrival_revision(
         &self,
         core: &Core,
@@ -33,8 +34,8 @@ impl GuestAccess {
         self.arrival(core, person, code).map(|(_, arrival)| arrival.revision)
     }
 
-    /// A room as it is shown to somebody who may enter it. A guest's copy follows all later events, except one that returns to
-    /// an entry from before their arrival.
+    /// A room as it is shown to somebody who may enter it. A guest's copy follows all later events,
+    /// except one that returns to an entry from before their arrival.
     pub fn room_seen_by(
         &self,
         core: &Core,

@@ -1,4 +1,5 @@
-//! The sources that a room's guests and automatic picks may use. What a person queues by choice is not limited here.
+//! The sources that a room's guests and automatic picks may use. What a person queues by choice is
+//! not limited here.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,8 @@ use crate::shard::{Applied, Core, Outcome, Times};
 use crate::wire::log::v1 as log;
 
 impl GuestAccess {
-    /// What songs are chosen from on a person's behalf: by a radio, autoplay, a mix or the list of all songs.
+    /// What songs are chosen from on a person's behalf: by a radio, autoplay, a mix or the list of
+    /// all songs.
     pub fn automatic_viewer(
         &self,
         view: View<'_>,
@@ -53,7 +55,10 @@ impl GuestAccess {
         mut scope: Scope,
         code: &RoomCode,
     ) -> Scope {
-        for (id, source) in core.library.all_sources().filter(|_| core.has_household_rules()) {
+        if !core.has_household_rules() {
+            return scope;
+        }
+        for (id, source) in core.library.all_sources() {
             let is_barred = source.accounts.is_some() && !self.is_open_to(id, code);
             scope.barred.extend(is_barred.then_some(id));
             if is_barred || source.is_dropped {
@@ -63,7 +68,8 @@ impl GuestAccess {
         scope
     }
 
-    /// What the automatic songs of a room must be within, whoever started them. `None`: there is no such limit.
+    /// What the automatic songs of a room must be within, whoever started them. `None`: there is no
+    /// such limit.
     pub(in crate::shard::features) fn guest_scope(
         &self,
         core: &Core,
@@ -73,7 +79,8 @@ impl GuestAccess {
         Some(self.for_guests(core, all.clone(), code)).filter(|scope| *scope != all)
     }
 
-    /// Withdraws the automatic songs that are no longer allowed, because a guest has come or a source has changed.
+    /// Withdraws the automatic songs that are no longer allowed, because a guest has come or a
+    /// source has changed.
     pub(in crate::shard) fn settle_guest_access(
         &mut self,
         cx: &mut dyn Context,
@@ -109,6 +116,7 @@ impl GuestAccess {
             let message = "you have no restricted source of this name; `jam library status` lists the sources";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
+
         let ids = named.into_iter().map(|(id, ..)| id).collect();
         self.edit(code, |guests| guests.open = ids);
         let mut events = self.withdraw_withheld(cx, code, times);
@@ -134,6 +142,7 @@ impl GuestAccess {
             cx.settle_orders(self, &mut update, times);
             return update.events.into_iter().flat_map(|(_, events)| events).collect();
         }
+
         let room = &cx.rooms[code];
         let at = times.effective_in(room);
         let mut picks = if cx.level >= FeatureLevel::TRUST {
@@ -143,6 +152,7 @@ impl GuestAccess {
         } else {
             cx.library.radio.room(code).map(|it| it.queued(room, at)).unwrap_or_default()
         };
+
         picks.retain(|(_, id)| {
             room.entry(*id).is_some_and(|it| cx.is_track_outside(&scope, it.track))
         });
@@ -169,7 +179,8 @@ impl GuestAccess {
     }
 }
 
-/// A radio is named after its seed. If that is withheld, it goes on as a radio of the whole library.
+/// A radio is named after its seed. If that is withheld, it goes on as a radio of the whole
+/// library.
 fn hide_seed(cx: &mut dyn Context, code: &RoomCode, scope: &Scope) {
     let is_outside =
         match cx.library.radio.station(code).and_then(|station| Selection::parse(&station.seed)) {

@@ -1,7 +1,8 @@
-//! Has live sound follow what else happens in its room: requests, chosen songs, the last song, and its starter's rights.
+//! Has live sound follow what else happens in its room: requests, chosen songs, the last song, and
+//! its starter's rights.
 //!
-//! Many operations can start a song, and none of them knows of live sound. So this looks at the room after each of them, and its
-//! events take effect at the same instant as theirs.
+//! Many operations can start a song, and none of them knows of live sound. So this looks at the
+//! room after each of them, and its events take effect at the same instant as theirs.
 
 use super::{Context, LiveRooms, append_live};
 use crate::author::Author;
@@ -62,7 +63,8 @@ impl LiveRooms {
         }
     }
 
-    /// The rooms in which the requests that interrupted a station are over or about to be, each with that time.
+    /// The rooms in which the requests that interrupted a station are over or about to be, each
+    /// with that time.
     pub fn ending_interruptions(
         &self,
         view: View<'_>,
@@ -96,7 +98,8 @@ impl LiveRooms {
         self.0.get(code)?.deferred.as_ref()
     }
 
-    /// Settles a room as it will be at `at`, so that the station follows the last request without a gap.
+    /// Settles a room as it will be at `at`, so that the station follows the last request without a
+    /// gap.
     pub(super) fn end_interruption(
         &mut self,
         cx: &mut dyn Context,
@@ -155,7 +158,8 @@ impl LiveRooms {
         let (change, live) = match live.hold {
             _ if is_interrupted && is_at_request => return cx.bring_requests_forward(first, act),
             _ if is_interrupted && !happened.has_jumped => {
-                // Any that were left behind now wait like the older ones. In an empty queue, they only lack their copy.
+                // Any that were left behind now wait like the older ones. In an empty queue, they
+                // only lack their copy.
                 if order.current.is_some() {
                     self.edit_live(cx, act.code, |stored| stored.first_request = order.next_row);
                 }

@@ -26,6 +26,7 @@ impl RoomOrders {
             };
             Row { rank, placement, album_gain: view.album_gain_in(entry), ..Row::of_entry(entry) }
         };
+
         let mut rows = (0..).zip(&queue).map(row);
         let current = rows.next();
         let (picks, requests) = rows.partition(|row| row.placement == Placement::Pick);
@@ -39,6 +40,7 @@ impl RoomOrders {
             next_row: room.next_entry_at(time).0,
             ..Order::default()
         };
+
         for cursor in view.library.rooms.cursors_of(room.code()) {
             match cursor.plan.background {
                 true => self.adopt_list(view, &mut order, cursor, room, &queue),
@@ -48,7 +50,8 @@ impl RoomOrders {
         order
     }
 
-    /// The list goes on with its waiting entries as they stand, and then with the songs that it had not taken.
+    /// The list goes on with its waiting entries as they stand, and then with the songs that it had
+    /// not taken.
     fn adopt_list(
         &self,
         view: View<'_>,
@@ -104,6 +107,7 @@ fn adopt_album(view: View<'_>, order: &mut Order, cursor: &Cursor, room: &Room) 
         None if order.current.iter().any(is_own) => 0,
         None => order.requests.len(),
     };
+
     let left = cursor_songs(view, cursor, room).into_iter().filter(|it| !has_taken(cursor, *it));
     let rows = left.map(|slot| Row { group, ..Row::of_item(Some(slot.item), &cursor.by) });
     let rows: Vec<Row> = rows.take(QUEUE_ENTRIES_MAX).map(|row| order.numbered(row)).collect();
@@ -114,7 +118,8 @@ fn adopt_album(view: View<'_>, order: &mut Order, cursor: &Cursor, room: &Room) 
     order.groups.push(RequestGroup { id: group, selection, title, shuffle: plan.seed != 0 });
 }
 
-/// Takes a cursor's entries out of the requests. Returns its current song, and the keys of the waiting ones.
+/// Takes a cursor's entries out of the requests. Returns its current song, and the keys of the
+/// waiting ones.
 fn adopt_entries(
     core: &Core,
     order: &mut Order,
@@ -128,6 +133,7 @@ fn adopt_entries(
         let track = core.library.item(slot.item).and_then(|item| item.track);
         taken.entry(track).or_default().push(*slot);
     }
+
     let mut current = None;
     let mut waiting = Vec::new();
     let mut adopted = BTreeSet::new();
@@ -135,8 +141,10 @@ fn adopt_entries(
         let is_own = cursor.entries.contains(&entry.id);
         // Repeat has queued its played songs again, and the list's next pass has them.
         let is_repeated = room.repeat() == Repeat::All && entry.added_by == cursor.by;
-        let slots = taken.get_mut(&Some(entry.track)).filter(|_| is_own || is_repeated);
-        let Some(slot) = slots.and_then(Vec::pop) else { continue };
+        if !is_own && !is_repeated {
+            continue;
+        }
+        let Some(slot) = taken.get_mut(&Some(entry.track)).and_then(Vec::pop) else { continue };
         if at == 0 {
             current = Some(slot);
             continue;

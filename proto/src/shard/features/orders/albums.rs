@@ -1,7 +1,9 @@
-//! Chooses the one gain of an album that a room plays from its list or was asked for, before all of its songs are measured.
+//! Chooses the one gain of an album that a room plays from its list or was asked for, before all of
+//! its songs are measured.
 //!
-//! The album's first entry gets the lowest gain of its songs, in which an estimate stands for each song without a copy. All later
-//! entries repeat that gain. It is read from the room, so it needs no state of its own to survive a restart.
+//! The album's first entry gets the lowest gain of its songs, in which an estimate stands for each
+//! song without a copy. All later entries repeat that gain. It is read from the room, so it needs
+//! no state of its own to survive a restart.
 
 use std::sync::Arc;
 
@@ -13,7 +15,8 @@ use crate::order::{Order, Row, RowId};
 use crate::room::Room;
 use crate::shard::Core;
 
-/// A list's excerpt may end within a run of this many songs, so the library's whole album stands for such a run.
+/// A list's excerpt may end within a run of this many songs, so the library's whole album stands
+/// for such a run.
 const LONG_RUN: usize = 60;
 /// Bounds the work for a folder of untagged songs that counts as one album.
 const ALBUM_SONGS_MAX: usize = 1_000;
@@ -58,7 +61,8 @@ pub(super) fn levelled(
     }
 }
 
-/// `None` unless a neighbour of the row is from its album. A book is heard once, so an estimate would leave all of it too quiet.
+/// `None` unless a neighbour of the row is from its album. A book is heard once, so an estimate
+/// would leave all of it too quiet.
 fn album_gain(core: &Core, row: &Row, order: &Order, room: &Room) -> Option<Gain> {
     if row.is_from_list {
         return last_album_gain(core, row, room);
@@ -76,6 +80,7 @@ fn album_gain(core: &Core, row: &Row, order: &Order, room: &Room) -> Option<Gain
         let present = core.library.items_in(album).filter(|it| !it.is_missing);
         run.extend(present.take(ALBUM_SONGS_MAX));
     }
+
     let is_of_run = |entry: &Entry| {
         entry.id.0 >= first_entry && run.iter().any(|item| item.track == Some(entry.track))
     };
@@ -85,7 +90,8 @@ fn album_gain(core: &Core, row: &Row, order: &Order, room: &Room) -> Option<Gain
     first.or_else(|| run.iter().filter_map(|item| expected_gain(core, item)).min())
 }
 
-/// A row that has outlasted its list has no neighbours, so it repeats the album gain of its song's last entry.
+/// A row that has outlasted its list has no neighbours, so it repeats the album gain of its song's
+/// last entry.
 fn last_album_gain(core: &Core, row: &Row, room: &Room) -> Option<Gain> {
     let track = songs::track_of(core, row)?;
     let entries = room.history().cloned().chain(room.queue_at(room.last_effective()));

@@ -34,6 +34,7 @@ impl RoomOrders {
         if order.current.iter().chain(&order.requests).any(|row| announces(row, clip.track)) {
             return Ok(Vec::new());
         }
+
         songs::expect_entry_fits(cx, clip, act)?;
         let row = Row { placement: Placement::Pinned, ..Row::of_song(clip, None, act.by) };
         let row = order.numbered(row);
@@ -92,7 +93,8 @@ impl RoomOrders {
         self.store_order(cx, order, Cause::Edit(None), act)
     }
 
-    /// Clears all but the song that follows the current announcement. `None`: there is no such song, and nothing has changed.
+    /// Clears all but the song that follows the current announcement. `None`: there is no such
+    /// song, and nothing has changed.
     pub(in crate::shard) fn clear_after_announced_song(
         &mut self,
         cx: &mut dyn Context,
@@ -105,6 +107,7 @@ impl RoomOrders {
         if !order.current.as_ref()?.by.is_announcement() {
             return None;
         }
+
         let room = &cx.rooms[act.code];
         let is_song = |row: &Row| {
             !row.by.is_announcement() && songs::is_playable(cx.view(), &order, row, room)
@@ -116,6 +119,7 @@ impl RoomOrders {
             cleared.begin(song);
             self.cleared.insert(act.code, cleared);
         }
+
         order.clear_except(song);
         let events = self.store_edit(cx, order, Some(EventKind::Cleared), act);
         self.follow_picks(cx, act);

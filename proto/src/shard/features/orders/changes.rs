@@ -1,4 +1,5 @@
-//! Applies `ChangeOrder`: the changes that name rows rather than queue entries. Each needs the right of the command that it resembles.
+//! Applies `ChangeOrder`: the changes that name rows rather than queue entries. Each needs the
+//! right of the command that it resembles.
 
 use std::collections::BTreeSet;
 
@@ -93,11 +94,13 @@ impl RoomOrders {
         {
             list.taken = imbl::OrdSet::unit(list.position);
         }
+
         // The room does not wait for a song that the list has left out meanwhile.
-        let awaited = order.current.as_ref().filter(|_| order.is_switching());
-        if awaited.is_some_and(|row| row.id.key().is_some() && order.row(row.id).is_none()) {
+        let is_left_out = |row: &Row| row.id.key().is_some() && order.row(row.id).is_none();
+        if order.is_switching() && order.current.as_ref().is_some_and(is_left_out) {
             order.defer_current();
         }
+
         let is_bad = |row: &Row| row.item == Some(unplayable);
         let awaited = order.current.take_if(|row| order.switch.is_some() && is_bad(row));
         for row in order.upcoming().filter(is_bad).chain(awaited).collect::<Vec<_>>() {
@@ -184,6 +187,7 @@ impl RoomOrders {
             Kind::Next(_) => order.upcoming().next(),
             _ => None,
         };
+
         let before = before.map(|row| row.id);
         let entry_of = |row| commands::waiting_entry(cx, &order, row, act);
         let entry = entry_of(id).unwrap_or(ANY);
@@ -196,11 +200,16 @@ impl RoomOrders {
             self.expect_remove(cx.view(), &row, act)?;
         } else {
             self.expect_right(cx.view(), &command, act)?;
-            // The list has what its author may play. Others can't choose from it what they may not see.
-            if let Some(item) = row.item.filter(|_| entry == ANY && id.key().is_some()) {
+            // The list has what its author may play. Others can't choose from it what they may not
+            // see.
+            if let Some(item) = row.item
+                && entry == ANY
+                && id.key().is_some()
+            {
                 cx.view().item_for(&cx.view().viewer(act.by.id(), false, Some(act.code)), item)?;
             }
         }
+
         match command {
             _ if self.has_plain_queue(cx, act) => {
                 cx.edit(self, act.code, &command, act.by, act.times)
@@ -224,7 +233,9 @@ impl RoomOrders {
     ) -> Result<Vec<Event>, Rejection> {
         let mut order = self.order_for(cx.view(), act)?;
         let moved = RowId::parse(row).filter(|id| order.is_taken_from_list(*id));
-        if let Some(id) = moved.filter(|_| cx.has_controls()) {
+        if let Some(id) = moved
+            && cx.has_controls()
+        {
             self.expect_right(cx.view(), &Command::Move { entry: ANY, before: None }, act)?;
             take_excerpt(&mut order, excerpt)?;
             order.return_to_list(id, act.by)?;
@@ -281,11 +292,13 @@ impl RoomOrders {
             let events = self.edit_row(cx, &Kind::Remove(id.to_string()), id, excerpt, act)?;
             return Ok((events, Report::Count(Count(1))));
         };
+
         self.expect_remove(cx.view(), &row, act)?;
         let is_with_it = |other: &mut Row| match row.group {
             0 => other.by == row.by && uploaded_album(cx, other) == uploaded_album(cx, &row),
             group => other.group == group,
         };
+
         let removed: BTreeSet<_> =
             order.requests.extract_if(.., is_with_it).map(|it| it.id).collect();
         let report = Report::Count(Count::of(removed.len()));
@@ -295,6 +308,7 @@ impl RoomOrders {
         if let Some(before) = self.order_with_notes(cx.view(), act) {
             self.note_removals(cx, &before, &order, act);
         }
+
         let entries = order.entries.into_iter().filter(|(_, row)| removed.contains(row));
         let kinds = entries.map(|(entry, _)| EventKind::Removed { entry });
         let events = kinds.map(|kind| cx.append(self, act.code, kind, act.by, act.times)).collect();
@@ -340,7 +354,10 @@ impl RoomOrders {
 /// Files are requested one by one, so only their tags say that they are an album.
 fn uploaded_album<'a>(core: &'a Core, row: &Row) -> Option<Album<'a>> {
     let is_upload = row.item.is_none() && row.placement != log::Placement::Pick;
-    core.songs.get(&row.track.filter(|_| is_upload)?)?.from_album()
+    if !is_upload {
+        return None;
+    }
+    core.songs.get(&row.track?)?.from_album()
 }
 
 fn take_excerpt(order: &mut Order, excerpt: Option<&log::Excerpt>) -> Result<(), Rejection> {

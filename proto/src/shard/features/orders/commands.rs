@@ -16,7 +16,8 @@ use crate::wire::log::v1::Placement;
 type Changed = Result<Vec<Event>, Rejection>;
 
 impl RoomOrders {
-    /// Applies a command to a room that has an order. `validated` is what it would do to the queue alone.
+    /// Applies a command to a room that has an order. `validated` is what it would do to the queue
+    /// alone.
     ///
     /// `None`: the command does not concern the order.
     pub(in crate::shard) fn command_order(
@@ -31,11 +32,13 @@ impl RoomOrders {
             Err(Rejection::NoHistory) => None,
             validated => validated.clone()?,
         };
+
         let mut order = self.order_for(cx.view(), act)?;
         let row = |entry| {
             let row = order.row_of(entry).filter(|row| order.row(*row).is_some());
             row.ok_or(Rejection::EntryUnknown(entry))
         };
+
         let is_heard = |entry| cx.rooms[act.code].position_at(entry, act.times.audible) == Some(0);
         let has_source = order.list().is_some() || cx.library.radio.station(act.code).is_some();
         let events = match (command, kind) {
@@ -86,7 +89,8 @@ impl RoomOrders {
         kind: EventKind,
         act: Act<'_>,
     ) -> Changed {
-        // The song is over, and only plays until the next one is copied. The DJ who skipped it may go on to skip that one.
+        // The song is over, and only plays until the next one is copied. The DJ who skipped it may
+        // go on to skip that one.
         if let Some(switch) = &order.switch {
             let is_own = switch.by == *act.by || switch.by == Author::default();
             let is_dj = cx.expect_role(act.code, act.by, Role::Dj).is_ok();
@@ -99,6 +103,7 @@ impl RoomOrders {
         {
             order.remove(row.id)?;
         }
+
         order.leave();
         cx.record_feedback(self, act.code, &kind, act.by, act.times);
         Ok(self.store_order(cx, order, Cause::Skip(kind), act))
@@ -146,8 +151,9 @@ impl RoomOrders {
                 .transpose()?;
             requests::space_for_requests(cx, &order, act)?;
         }
+
         let entry_of = |row| waiting_entry(cx, &order, row, act);
-        let moved = entry_of(row).filter(|_| before != Some(row));
+        let moved = if before == Some(row) { None } else { entry_of(row) };
         let kind = moved.map(|entry| EventKind::Moved { entry, before: before.and_then(entry_of) });
         order.move_row(row, before, act.by)?;
         if unpins {
@@ -189,7 +195,8 @@ impl RoomOrders {
         self.store_edit(cx, order, (seed != 0).then_some(EventKind::Shuffled { seed }), act)
     }
 
-    /// Keeps what a clear is about to remove. If too much is kept already, this clear can't be undone.
+    /// Keeps what a clear is about to remove. If too much is kept already, this clear can't be
+    /// undone.
     pub(in crate::shard) fn remember_cleared(&mut self, view: View<'_>, act: Act<'_>) {
         let Some(mut order) = self.order_with_notes(view, act) else { return };
         order.entries.clear();
@@ -199,10 +206,13 @@ impl RoomOrders {
         if view.has_controls() {
             order.kept_at = view.rooms[act.code].revision().0;
         }
-        // Autoplay refills a cleared queue. Clearing only its picks leaves the earlier clear to undo.
+
+        // Autoplay refills a cleared queue. Clearing only its picks leaves the earlier clear to
+        // undo.
         if order.requests.is_empty() && order.list().is_none() && order.station.is_none() {
             return;
         }
+
         self.cleared.remove(act.code);
         if self.cleared.expect_space(act.code, &order).is_ok() {
             self.cleared.insert(act.code, order);

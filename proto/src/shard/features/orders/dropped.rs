@@ -24,7 +24,8 @@ impl RoomOrders {
             || room.queue_at(time).iter().any(|entry| is_dropped_track(view.core, entry.track))
     }
 
-    /// A list plays on without them. It ends if it has no others, or more than can be removed from it.
+    /// A list plays on without them. It ends if it has no others, or more than can be removed from
+    /// it.
     pub(in crate::shard) fn clear_dropped(
         &mut self,
         cx: &mut dyn Context,
@@ -49,6 +50,7 @@ impl RoomOrders {
         if order.current.take_if(|row| is_dropped_row(cx, row)).is_some() {
             order.switch = None;
         }
+
         let before = order.clone();
         order.requests.retain(|row| !is_dropped_row(cx, row));
         self.note_removals(cx, &before, &order, act);
@@ -59,6 +61,7 @@ impl RoomOrders {
         if !self.remove_dropped_from_list(cx.view(), code, &mut order) {
             order.end_list();
         }
+
         self.renew_excerpt(cx.view(), code, &mut order);
         self.current.remove(code);
         self.cleared.remove(code);
@@ -67,6 +70,7 @@ impl RoomOrders {
         if entries.first().map(|it| it.id) == queue.first().map(|it| it.id) {
             entries = queue;
         }
+
         let mut events = Vec::new();
         for entry in entries.iter().rev() {
             order.entries.remove(&entry.id);
@@ -78,6 +82,7 @@ impl RoomOrders {
                 times,
             ));
         }
+
         // Otherwise the queue would count as the order, and all its entries as removed requests.
         if cx.owns_requests() {
             self.current.insert(code, order.clone());
@@ -87,7 +92,8 @@ impl RoomOrders {
         Ok(())
     }
 
-    /// Removes the songs of dropped folders from an order's list. Returns `false` if the list can't go on.
+    /// Removes the songs of dropped folders from an order's list. Returns `false` if the list can't
+    /// go on.
     fn remove_dropped_from_list(&self, view: View<'_>, code: &RoomCode, order: &mut Order) -> bool {
         let Some(list) = order.list() else { return true };
         let members =

@@ -19,11 +19,13 @@ impl RoomOrders {
         let history = order.history.len();
         order.back()?;
         let is_earlier = order.earlier.len() < earlier;
-        // After an undone list, the order's history does not end as the room's does, which the caller has checked.
+        // After an undone list, the order's history does not end as the room's does, which the
+        // caller has checked.
         let is_from_history = cx.has_controls() && order.history.len() < history;
         let was_played = |row: &Row| {
             cx.rooms[act.code].history().any(|entry| Some(entry.track) == songs::track_of(cx, row))
         };
+
         let is_hidden = |row: &Row| {
             is_before_visit(cx.view(), row, act)
                 && (is_earlier || is_from_history && was_played(row))
@@ -31,12 +33,14 @@ impl RoomOrders {
         if order.current.iter().any(is_hidden) {
             return Err(Rejection::NoHistory);
         }
+
         let events = self.store_order(cx, order, Cause::Back, act);
         self.follow_picks(cx, act);
         Ok(events)
     }
 
-    /// Keeps what a new list has replaced. It takes the place of the last clear, which that list has made final.
+    /// Keeps what a new list has replaced. It takes the place of the last clear, which that list
+    /// has made final.
     pub(super) fn remember_replaced(&mut self, replaced: Order, act: Act<'_>) {
         let cleared = &mut self.cleared;
         if cleared.expect_space(act.code, &replaced).is_ok() {
@@ -44,7 +48,8 @@ impl RoomOrders {
         }
     }
 
-    /// Refuses to undo the edit that led to a revision if a later clear or list has taken its place. 0 names no edit.
+    /// Refuses to undo the edit that led to a revision if a later clear or list has taken its
+    /// place. 0 names no edit.
     pub(super) fn expect_no_later_edit(&self, undoes: u64, act: Act<'_>) -> Result<(), Rejection> {
         let kept = self.cleared.get(act.code);
         if undoes != 0 && kept.is_some_and(|kept| kept.kept_at >= undoes) {
@@ -55,7 +60,8 @@ impl RoomOrders {
         Ok(())
     }
 
-    /// Undoes the start of the room's list, if the sender has started it. The caller has checked the rights.
+    /// Undoes the start of the room's list, if the sender has started it. The caller has checked
+    /// the rights.
     pub(super) fn undo_list(
         &mut self,
         cx: &mut dyn Context,
@@ -68,6 +74,7 @@ impl RoomOrders {
             let message = "there is no list of yours to take back; another list, a radio or a clear makes it final";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         };
+
         let ends_song = order.current.iter().any(|row| row.id.key().is_some());
         order.undo_start(&replaced);
         self.current.expect_space(act.code, &order)?;
@@ -77,6 +84,7 @@ impl RoomOrders {
             Some(heard) if ends_song => Cause::Skip(EventKind::Removed { entry: heard.id }),
             _ => Cause::Edit(None),
         };
+
         let events = self.store_order(cx, order, cause, act);
         if let Some(station) = replaced.station {
             cx.set_station(act.code, station);

@@ -35,8 +35,8 @@ pub(super) enum Cause {
     Jump,
 }
 
-/// One update of a room's queue from its order. The order is taken out of its table meanwhile, so that it does not follow its
-/// own events.
+/// One update of a room's queue from its order. The order is taken out of its table meanwhile, so
+/// that it does not follow its own events.
 struct Update<'a> {
     orders: &'a mut RoomOrders,
     cx: &'a mut dyn Context,
@@ -68,7 +68,8 @@ impl RoomOrders {
         (is_due || !has_order, update.uncopied)
     }
 
-    /// Drops all waiting picks but `kept`. A radio does not know those that came back from the history while they were deferred.
+    /// Drops all waiting picks but `kept`. A radio does not know those that came back from the
+    /// history while they were deferred.
     pub(in crate::shard) fn drop_picks(
         &mut self,
         cx: &mut dyn Context,
@@ -101,12 +102,14 @@ impl RoomOrders {
         let may_lose = cx.owns_requests() && self.stored_order(act.code).is_none_or(has_requests);
         let before = may_lose.then(|| self.order_with_notes(cx.view(), act)).flatten();
         let mut update = Update::run(self, cx, order, &cause, act);
-        // Clients learn of a change by the revision, and a stored order has to be as of the last event.
+        // Clients learn of a change by the revision, and a stored order has to be as of the last
+        // event.
         if update.events.is_empty()
             && (cause != Cause::Upkeep || update.room().ended_by(update.at()) > 0)
         {
             update.append(EventKind::OrderChanged, &Author::upkeep());
         }
+
         let Update { order, events, .. } = update;
         if let Some(mut before) = before {
             // A jump into a list empties the history, where the current song has gone.
@@ -121,6 +124,7 @@ impl RoomOrders {
             let by = if cause == Cause::Upkeep { &Author::default() } else { act.by };
             self.note_removals(cx, &before, &order, Act { by, ..act });
         }
+
         self.current.insert(act.code, order);
         cx.clear_cursors(act.code);
         events
@@ -157,10 +161,13 @@ impl<'a> Update<'a> {
         let order = &mut self.order;
         let room = &self.cx.rooms[self.act.code];
         order.sort_requests();
-        let waited = order.current.as_ref().filter(|_| order.is_switching());
-        if waited.is_some_and(|row| !songs::is_playable(self.cx.view(), order, row, room)) {
+        if order.is_switching()
+            && let Some(waited) = &order.current
+            && !songs::is_playable(self.cx.view(), order, waited, room)
+        {
             order.defer_current();
         }
+
         let switch = match cause {
             Cause::Upkeep | Cause::Edit(_) => order.switch.take(),
             _ => Some(Switch { by: self.act.by.clone(), plays: *cause == Cause::Jump }),
@@ -170,7 +177,9 @@ impl<'a> Update<'a> {
         {
             order.begin(next);
         }
-        order.switch = switch.or(order.switch.take()).filter(|_| order.current.is_some());
+
+        let switch = switch.or(order.switch.take());
+        order.switch = if order.current.is_some() { switch } else { None };
         order.settle();
     }
 
@@ -185,6 +194,7 @@ impl<'a> Update<'a> {
             }
             return;
         };
+
         let by = if by == Author::default() { Author::upkeep() } else { by };
         let is_it =
             |it: &Entry| Some(it.track) == songs::track_of(self.cx, &row) && it.added_by == row.by;
@@ -195,6 +205,7 @@ impl<'a> Update<'a> {
             self.order.switch = None;
             return self.append_command(EventKind::WentBack { entry: last.id }, &by);
         }
+
         let queue = self.queue();
         let next = queue.get(1).map(|entry| entry.id);
         let queued = queue.iter().skip(1).find(|it| self.order.row_of(it.id) == Some(row.id));
@@ -208,6 +219,7 @@ impl<'a> Update<'a> {
             // The next update passes over it.
             (None, _) => return,
         };
+
         self.order.switch = None;
         let is_playing = self.room().is_playing();
         let kind = match (queue.first(), cause) {
@@ -219,6 +231,7 @@ impl<'a> Update<'a> {
             }
             (Some(heard), _) => EventKind::Skipped { entry: heard.id },
         };
+
         let before = self.queue().get(1).map(|next| next.id);
         if before != Some(entry) {
             self.append(EventKind::Moved { entry, before }, &Author::upkeep());
@@ -238,8 +251,9 @@ impl<'a> Update<'a> {
         for entry in plan.unused {
             self.append(EventKind::Removed { entry }, &Author::upkeep());
         }
-        let current = self.order.current.iter().filter(|_| !self.order.is_switching());
-        self.order.entries = current.map(|row| (heard.id, row.id)).collect();
+
+        let current = if self.order.is_switching() { None } else { self.order.current.as_ref() };
+        self.order.entries = current.into_iter().map(|row| (heard.id, row.id)).collect();
         let mut kept = plan.rows.iter().filter_map(|row| row.entry).peekable();
         let mut wanted = Vec::new();
         for Planned { row, song, entry } in &plan.rows {
@@ -257,7 +271,8 @@ impl<'a> Update<'a> {
         self.sort_entries(&wanted);
     }
 
-    /// A room with fair turns sorts the entries that were never moved. Each move leaves it one fewer, so this ends.
+    /// A room with fair turns sorts the entries that were never moved. Each move leaves it one
+    /// fewer, so this ends.
     fn sort_entries(&mut self, wanted: &[EntryId]) {
         for _ in 0..=wanted.len() {
             let actual: Vec<EntryId> = self.queue().iter().skip(1).map(|entry| entry.id).collect();
@@ -292,6 +307,7 @@ impl<'a> Update<'a> {
             let noted = self.cx.edit(self.orders, self.act.code, &note, &row.by, self.act.times);
             self.events.extend(noted.unwrap_or_default());
         }
+
         self.events.extend(self.cx.return_to_position(
             self.orders,
             self.act.code,

@@ -1,5 +1,5 @@
-//! What the requests that interrupt a station do to its room's order. They play ahead of all that was waiting, and the song that
-//! was current then returns at its position.
+//! What the requests that interrupt a station do to its room's order. They play ahead of all that
+//! was waiting, and the song that was current then returns at its position.
 
 use super::entries::Cause;
 use super::{Context, RoomOrders};
@@ -23,8 +23,8 @@ impl Order {
     }
 }
 
-/// Picks, repeated songs and the songs of an ended list also get numbers, but nobody has asked for them.
-/// An announcement counts whatever its number, because it stays ahead of all requests.
+/// Picks, repeated songs and the songs of an ended list also get numbers, but nobody has asked for
+/// them. An announcement counts whatever its number, because it stays ahead of all requests.
 fn is_new(row: &Row, first: u64) -> bool {
     if row.by.is_announcement() {
         return true;
@@ -45,7 +45,8 @@ impl RoomOrders {
         self.store_order(cx, order, Cause::Upkeep, act)
     }
 
-    /// Makes the first new request current, if one is ready. The current song goes back to wait, and *Previous* does not lead to it.
+    /// Makes the first new request current, if one is ready. The current song goes back to wait,
+    /// and *Previous* does not lead to it.
     pub(in crate::shard) fn defer_for_request(
         &mut self,
         cx: &mut dyn Context,
@@ -64,26 +65,31 @@ impl RoomOrders {
         {
             order.current = Some(order.numbered(Row { is_from_list: true, ..row }));
         }
+
         let deferred = order.current.as_ref().map(|row| DeferredSong {
             row: row.id.to_string(),
             position: waiting.position.0,
             track: entry.track.to_wire(),
         });
+
         order.defer_current();
         order.begin(request);
-        // A removed entry leaves the room's history and its set list, and the song may never return.
+        // A removed entry leaves the room's history and its set list, and the song may never
+        // return.
         let is_played = cx.level >= FeatureLevel::SCHEDULED
             && cx.has_sounded(self, act.code, entry.id, act.times);
         let left = match is_played {
             true => EventKind::Skipped { entry: entry.id },
             false => EventKind::Removed { entry: entry.id },
         };
+
         let events = self.store_order(cx, order, Cause::Skip(left), act);
         self.follow_picks(cx, act);
         Some((events, deferred))
     }
 
-    /// Moves the new requests ahead of any older ones. Only then do they lose their turns, because they have to be pinned.
+    /// Moves the new requests ahead of any older ones. Only then do they lose their turns, because
+    /// they have to be pinned.
     pub(in crate::shard) fn bring_requests_forward(
         &mut self,
         cx: &mut dyn Context,
@@ -101,7 +107,8 @@ impl RoomOrders {
         self.store_order(cx, order, Cause::Edit(None), act)
     }
 
-    /// Seeks to the position of a deferred song once it is current again. Clears `deferred` then, or if the song has left the order.
+    /// Seeks to the position of a deferred song once it is current again. Clears `deferred` then,
+    /// or if the song has left the order.
     pub(in crate::shard) fn return_to_deferred(
         &mut self,
         cx: &mut dyn Context,
@@ -115,6 +122,7 @@ impl RoomOrders {
             *deferred = (order.is_current(id) || order.row(id).is_some()).then_some(song);
             return None;
         }
+
         let room = &cx.rooms[act.code];
         let current = room.at(act.times.effective_in(room));
         // Another list may have a row with the same key.

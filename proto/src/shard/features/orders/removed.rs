@@ -1,4 +1,5 @@
-//! The requests that were removed from a room lately. Their authors are told, and an undo restores them as they were.
+//! The requests that were removed from a room lately. Their authors are told, and an undo restores
+//! them as they were.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,8 @@ use crate::shard::Core;
 use crate::shard::features::{Act, View};
 use crate::wire::log::v1::{Placement, RequestGroup};
 
-/// The most removed requests that are kept for each room. The terminal removes at most this many with one key.
+/// The most removed requests that are kept for each room. The terminal removes at most this many
+/// with one key.
 const KEPT_MAX: usize = 200;
 
 impl RoomOrders {
@@ -153,6 +155,7 @@ impl RoomOrders {
             let message = "that song can no longer be played in this room";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
+
         let at = former_position(&row, kept, &order);
         // In a plain queue, a rank is only a position.
         if self.stored_order(act.code).is_none() {
@@ -188,8 +191,8 @@ fn removed_row(row: Row, before: Option<RowId>, by: &Author) -> Row {
     Row { removal: Some(Box::new(Removal { by, before })), ..row }
 }
 
-/// Where a restored request goes: ahead of the first of its followers that is still waiting. If they have begun to play, it
-/// goes ahead of all.
+/// Where a restored request goes: ahead of the first of its followers that is still waiting. If
+/// they have begun to play, it goes ahead of all.
 fn former_position(row: &Row, removed: &Order, order: &Order) -> usize {
     let follower_of = |row: &Row| row.removal.as_ref().and_then(|removal| removal.before);
     let mut follower = follower_of(row);

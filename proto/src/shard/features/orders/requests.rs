@@ -104,6 +104,7 @@ impl RoomOrders {
         if plan.items.len() > List::CHOSEN_MAX {
             return Err(Denial::Full("chosen songs in a list", List::CHOSEN_MAX).into());
         }
+
         let mut order = self.order_for(cx.view(), act)?;
         let id = new_cursor(cx, &order, act);
         let mut list = List { id, ..List::new(plan, act.by.clone(), start.seed, start.first) };
@@ -126,11 +127,13 @@ impl RoomOrders {
             order.jump(first)?;
             order.set_history_aside(cuts_request);
         }
+
         let (mut events, entry) = match unplayed {
             Some(unplayed) => self.store_in_place_of(cx, unplayed, order, first, act)?,
             None if start.now => self.store_with_entry(cx, order, first, Cause::Jump, act)?,
             None => self.store_with_entry(cx, order, first, Cause::Edit(None), act)?,
         };
+
         events.extend(cx.end_station(self, act.code, act.times));
         self.cleared.remove(act.code);
         if let Some(replaced) = replaced {

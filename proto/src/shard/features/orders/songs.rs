@@ -42,8 +42,9 @@ impl RoomOrders {
         }
     }
 
-    /// All songs of a list. With `is_ordered` they are in the order of their selection, which takes longer. A plan's `sort` needs
-    /// Unicode tables, so it is left to the node. So is an `arrangement`, of which this knows only the excerpt.
+    /// All songs of a list. With `is_ordered` they are in the order of their selection, which takes
+    /// longer. A plan's `sort` needs Unicode tables, so it is left to the node. So is an
+    /// `arrangement`, of which this knows only the excerpt.
     pub fn list_members(
         &self,
         view: View<'_>,
@@ -57,6 +58,7 @@ impl RoomOrders {
         if list.plan.arrangement.is_some() {
             return list.playable().filter(|it| view.item_for(viewer, it.item).is_ok()).collect();
         }
+
         // A list that has begun must not end while its disk is away. The whole library never ends.
         let waits = list.id != 0 && !list.is_automatic();
         let Some(selection) = Selection::parse(&list.plan.selection) else {
@@ -70,7 +72,8 @@ impl RoomOrders {
         members.map(|member| Slot::new(member.key as u32, member.item.id)).collect()
     }
 
-    /// A list with all of its `members` that can be played now. `only_copied` is for a source that does not answer.
+    /// A list with all of its `members` that can be played now. `only_copied` is for a source that
+    /// does not answer.
     pub fn whole_list(
         &self,
         view: View<'_>,
@@ -92,7 +95,8 @@ impl RoomOrders {
         })
     }
 
-    /// Gives an order's list a new excerpt without a node's help. This looks at all songs of the list.
+    /// Gives an order's list a new excerpt without a node's help. This looks at all songs of the
+    /// list.
     pub(super) fn renew_excerpt(&self, view: View<'_>, code: &RoomCode, order: &mut Order) {
         let Some(list) = order.list() else { return };
         let members =
@@ -101,7 +105,8 @@ impl RoomOrders {
         order.list_mut().into_iter().for_each(|list| list.set_excerpt(&excerpt));
     }
 
-    /// Whether a room's order has a song that can be played and has no queue entry yet. Autoplay waits for those.
+    /// Whether a room's order has a song that can be played and has no queue entry yet. Autoplay
+    /// waits for those.
     pub fn has_unqueued_songs(&self, view: View<'_>, code: &RoomCode, time: SharedTime) -> bool {
         let Some((order, room)) = self.order_at(view, code, time).zip(view.room(code)) else {
             return false;
@@ -114,7 +119,10 @@ impl RoomOrders {
 
 /// The list of somebody who has left goes on with what the room's owner would offer to guests.
 fn stand_in_for(view: View<'_>, author: &Author, code: &RoomCode) -> Option<Viewer> {
-    let room = view.room(code).filter(|_| view.owns_requests())?;
+    if !view.owns_requests() {
+        return None;
+    }
+    let room = view.room(code)?;
     let has_left = author.is_forgotten() || view.role(author, room).is_err();
     has_left.then(|| {
         let mut viewer = view.viewer(room.owner().and_then(Author::id), false, Some(code));
@@ -135,9 +143,12 @@ pub(super) fn is_playable(view: View<'_>, order: &Order, row: &Row, room: &Room)
 
 pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
     if let Some(track) = row.track.filter(|track| view.deferred.is_deferred(view.core, track)) {
-        let item = view.library.items_of(track).next().filter(|_| view.is_replaceable(track));
-        return item.map_or(Readiness::Offline, |item| Readiness::Uncopied(item.id));
+        return match view.library.items_of(track).next() {
+            Some(item) if view.is_replaceable(track) => Readiness::Uncopied(item.id),
+            _ => Readiness::Offline,
+        };
     }
+
     let item = row.item.and_then(|id| view.library.item(id));
     let song = match row.track.and_then(|track| view.song(&track, &row.title)) {
         // Access to it was checked when it was requested.
@@ -159,6 +170,7 @@ pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
     if room.repeat() != Repeat::Off && song.length() < Flicks::from_secs(REPEATED_SECS_MIN) {
         return Readiness::Gone;
     }
+
     Readiness::Ready(match item {
         Some(item) => item.retagged(song),
         None => song,

@@ -42,7 +42,8 @@ impl Playlists {
         self.playlist_for(view, &self.acting_as(viewer, self.lists.get(&id)?), id).ok()
     }
 
-    /// The playlists that a person finds without having their ids: those that they own, edit or follow, and the public ones.
+    /// The playlists that a person finds without having their ids: those that they own, edit or
+    /// follow, and the public ones.
     #[doc(hidden)]
     pub fn playlists_listed_for(&self, view: View<'_>, user: &User) -> Vec<&Arc<Playlist>> {
         self.iter()
@@ -51,7 +52,8 @@ impl Playlists {
             .collect()
     }
 
-    /// The playlists that a person owns, edits or follows, and the mirrors of the sources that they see.
+    /// The playlists that a person owns, edits or follows, and the mirrors of the sources that they
+    /// see.
     #[doc(hidden)]
     pub fn playlists_shown_to(&self, view: View<'_>, user: &User) -> Vec<&Arc<Playlist>> {
         let own = self.of(user).into_iter().filter(|list| list.source.is_none());
@@ -84,7 +86,8 @@ impl Playlists {
             .collect()
     }
 
-    /// Whether an upload is in a playlist that is listed for a viewer. A link alone does not count, since item ids can be guessed.
+    /// Whether an upload is in a playlist that is listed for a viewer. A link alone does not count,
+    /// since item ids can be guessed.
     pub(in crate::shard) fn is_shared_by_playlist(
         &self,
         core: &Core,
@@ -149,8 +152,8 @@ impl Playlists {
             || self.has_mark(user, &Mark::Playlist(list.id))
     }
 
-    /// The user that a viewer counts as. A viewer without a login could claim any name, so they count as the unverified person
-    /// with the most rights to the playlist.
+    /// The user that a viewer counts as. A viewer without a login could claim any name, so they
+    /// count as the unverified person with the most rights to the playlist.
     fn acting_as(&self, viewer: &Viewer, list: &Playlist) -> User {
         viewer.person().map(User::Person).unwrap_or_else(|| {
             let follower = self.followers(Mark::Playlist(list.id)).next();

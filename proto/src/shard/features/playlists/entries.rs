@@ -118,7 +118,8 @@ impl Playlists {
         removed.len()
     }
 
-    /// Makes the entries that name an upload name a song instead. They keep their numbers and positions. Likes are left alone.
+    /// Makes the entries that name an upload name a song instead. They keep their numbers and
+    /// positions. Likes are left alone.
     pub(in crate::shard) fn redirect_entries(
         &mut self,
         cx: &mut dyn Holds,
@@ -194,6 +195,7 @@ pub(super) fn expect_songs(
         let track = tracks.next().ok_or(Malformed::Missing("the track"))?;
         expect_heard(view, TrackId::from_wire(track).map_err(Malformed::from)?, edit)
     };
+
     let mut all = songs.items.iter().map(song).collect::<Result<Vec<_>, _>>()?;
     if !songs.room.is_empty() {
         let code = RoomCode::parse(&songs.room).map_err(Malformed::from)?;
@@ -203,12 +205,14 @@ pub(super) fn expect_songs(
             all.push(expect_heard(view, entry.track, edit)?);
         }
     }
+
     let new = all.iter().filter(|song| matches!(song, Song::Track(_))).count();
     expect_at_most(view.library.item_count() + new, ITEMS_MAX, "songs in the library")?;
     Ok(all)
 }
 
-/// A song heard in a room may be from a source that the sender does not see. Listing it gives them no access.
+/// A song heard in a room may be from a source that the sender does not see. Listing it gives them
+/// no access.
 fn expect_heard(view: View<'_>, track: TrackId, edit: &Edit) -> Result<Song, Rejection> {
     if view.track(&track).is_none() || edit.user.id().is_some_and(|id| !view.may_hear(id, &track)) {
         return Err(Rejection::TrackGone(track));
@@ -218,7 +222,8 @@ fn expect_heard(view: View<'_>, track: TrackId, edit: &Edit) -> Result<Song, Rej
     Ok(best.map_or(Song::Track(track), |item| Song::Item(item.id)))
 }
 
-/// An entry that is gone lost a race with another editor, which is no error. One that never existed is a mistake.
+/// An entry that is gone lost a race with another editor, which is no error. One that never existed
+/// is a mistake.
 fn expect_assigned(list: &Playlist, entries: &[u32], before: u32) -> Result<(), Rejection> {
     expect_batch(entries.len())?;
     let mut named = entries.iter().copied().chain((before != 0).then_some(before));

@@ -1,7 +1,8 @@
 //! Importing a person's stars, ratings and play counts from another player.
 //!
-//! An import is too large for one log entry. Each batch takes effect at once and stamps its records with the run's number, and the
-//! last one removes the records of earlier runs. An interrupted import therefore loses nothing, and the next one completes it.
+//! An import is too large for one log entry. Each batch takes effect at once and stamps its records
+//! with the run's number, and the last one removes the records of earlier runs. An interrupted
+//! import therefore loses nothing, and the next one completes it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -82,7 +83,8 @@ impl Playlists {
         self.put_ratings(user, ratings);
     }
 
-    /// A star that an earlier run brought is not liked again, because the person may have unliked it since.
+    /// A star that an earlier run brought is not liked again, because the person may have unliked
+    /// it since.
     fn add_records(
         &self,
         core: &Core,
@@ -144,6 +146,7 @@ impl Playlists {
             }
             self.list_mut(id).changed_unix = edit.now_unix;
         }
+
         for (group, added_unix) in stars.groups {
             let marked = Marked { revision: self.revision, added_unix };
             self.mark(&edit.user, &Mark::Group(group), marked);
@@ -175,8 +178,11 @@ impl Playlists {
                 }
             }
         }
+
         let likes = self.likes_of(&edit.user).map(|likes| likes.id);
-        if let Some(likes) = likes.filter(|_| !songs.is_empty()) {
+        if let Some(likes) = likes
+            && !songs.is_empty()
+        {
             self.take_entries(cx, likes, &songs, edit.now_unix);
         }
     }
@@ -213,6 +219,7 @@ fn advance(
     if batch.batch > run.batches {
         return Err(invalid(format!("batch {} of this import must come next", run.batches)));
     }
+
     run.batches = run.batches.saturating_add(1);
     run.records = run.records.saturating_add(batch.records.len() as u32);
     expect_at_most(run.records as usize, RATINGS_MAX, "records in an import")?;

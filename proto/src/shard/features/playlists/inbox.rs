@@ -1,4 +1,5 @@
-//! Reading and dismissing what an inbox shows, blocking people, and recording the edits of shared playlists.
+//! Reading and dismissing what an inbox shows, blocking people, and recording the edits of shared
+//! playlists.
 
 use super::{Context, Edit, access, expect_at_most, invalid};
 use crate::author::User;
@@ -110,6 +111,7 @@ impl Playlists {
         {
             return;
         }
+
         let person = edit.user.to_string();
         let mut runs = self.edit_runs(edit.id).to_vec();
         let own = runs.iter().position(|run| run.person == person).map(|at| runs.remove(at));

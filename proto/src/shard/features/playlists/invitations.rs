@@ -1,7 +1,8 @@
 //! Invitations of an account to a room or a playlist.
 //!
-//! One check decides whether an invitation may be sent, shown and accepted, so it ends with its sender's right. One that was withdrawn
-//! or dismissed counts against its sender for a day, so sending it again and again notifies nobody.
+//! One check decides whether an invitation may be sent, shown and accepted, so it ends with its
+//! sender's right. One that was withdrawn or dismissed counts against its sender for a day, so
+//! sending it again and again notifies nobody.
 
 use super::smart::expect_not_smart;
 use super::{Context, Edit, expect_at_most, invalid};
@@ -158,6 +159,7 @@ impl Playlists {
                 self.set_likes(cx, &follow, edit)?;
             }
         }
+
         self.edit_inbox(user, |inbox| {
             inbox.invitations.retain(|it| it.target != found.target || it.role != found.role);
         });
@@ -230,6 +232,7 @@ impl Playlists {
             self.expect_records(1, [])?;
             all.push(new);
         }
+
         self.edit_inbox(to, |inbox| inbox.invitations = all);
         self.ensure_inbox(&sender);
         Ok(())
@@ -248,6 +251,7 @@ impl Playlists {
         if sender == *to {
             return Err(invalid("you can't invite yourself"));
         }
+
         self.expect_reachable(view.core, to, &sender)?;
         match Offer::of(it)? {
             Offer::Room(code, role) => {

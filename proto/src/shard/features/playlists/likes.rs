@@ -46,11 +46,13 @@ impl Playlists {
             Song::Item(id) => Some(id.0),
             Song::Track(_) => None,
         });
+
         let named_items = items.collect::<Vec<_>>();
         let named_marks = marks.clone();
         songs.retain(|song| {
             seen.insert(*song) && !matches!(*song, Song::Item(id) if self.likes(user, id))
         });
+
         marks.retain(|mark| !self.has_mark(user, mark));
         marks.iter().try_for_each(|mark| self.expect_markable(cx.view(self), mark, edit))?;
         let marked = self.collections.get(user).map_or(0, |own| own.marks.len());
@@ -62,6 +64,7 @@ impl Playlists {
             let newest = self.lists[&id].entries.iter().next().map_or(0, |it| it.id);
             self.insert_songs(cx, id, &songs, newest, edit)?;
         }
+
         let marked = Marked { revision: self.revision, added_unix: edit.now_unix };
         for mark in &marks {
             self.mark(user, mark, marked);
@@ -70,7 +73,8 @@ impl Playlists {
         Ok(Count::of(songs.len() + marks.len()))
     }
 
-    /// The sender's list of likes, which is created if they have none. This must be the last check of a change.
+    /// The sender's list of likes, which is created if they have none. This must be the last check
+    /// of a change.
     pub(super) fn likes_with_space(
         &mut self,
         more: usize,
@@ -100,8 +104,11 @@ impl Playlists {
         let copied = tracks.flat_map(|track| cx.library.items_of(track)).map(|item| item.id.0);
         let entries: Vec<u32> = items.chain(copied).collect();
         self.release_likes(cx, &edit.user, &entries, marks);
-        let likes = self.likes_of(&edit.user).filter(|_| !entries.is_empty()).map(|likes| likes.id);
-        let unliked = likes.map_or(0, |id| self.take_entries(cx, id, &entries, edit.now_unix));
+
+        let unliked = match self.likes_of(&edit.user).map(|likes| likes.id) {
+            Some(id) if !entries.is_empty() => self.take_entries(cx, id, &entries, edit.now_unix),
+            _ => 0,
+        };
         let unmarked = marks.iter().filter(|mark| self.unmark(&edit.user, mark)).count();
         Count::of(unliked + unmarked)
     }
@@ -130,7 +137,8 @@ impl Playlists {
         }
     }
 
-    /// Two items turned out to be one song. Likes and ratings are found by item, so they move to the one that stays.
+    /// Two items turned out to be one song. Likes and ratings are found by item, so they move to
+    /// the one that stays.
     pub(in crate::shard) fn merge_likes(&mut self, cx: &mut dyn Holds, keep: ItemId, drop: ItemId) {
         self.merge_ratings(keep, drop);
         if !cx.library.is_held(drop) {

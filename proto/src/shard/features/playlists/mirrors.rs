@@ -1,4 +1,5 @@
-//! Read-only mirrors of the playlists that a source has. They belong to no person, and make no node copy a song.
+//! Read-only mirrors of the playlists that a source has. They belong to no person, and make no node
+//! copy a song.
 
 use super::entries::{Song, expect_batch};
 use super::settings::described;

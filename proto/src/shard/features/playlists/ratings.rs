@@ -36,13 +36,15 @@ impl Playlists {
         } else {
             ratings.own.insert(subject, set.rating);
         }
+
         expect_at_most(ratings.own.len(), RATINGS_MAX, "ratings")?;
         self.expect_space_for_ratings(&edit.user, &ratings, 0)?;
         self.put_ratings(&edit.user, ratings);
         Ok(())
     }
 
-    /// Follows renames only if the change names an album or an artist, so that one of songs stays cheap.
+    /// Follows renames only if the change names an album or an artist, so that one of songs stays
+    /// cheap.
     pub(super) fn ratings_for_change(
         &self,
         core: &Core,

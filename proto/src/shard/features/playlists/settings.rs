@@ -53,12 +53,14 @@ impl Playlists {
         } else {
             self.expect_owner(cx.view(self), edit)?
         };
+
         let mut added = people(&settings.add_editors)?;
         let removed = people(&settings.remove_editors)?;
         added.retain(|user| !list.has_member(user));
         if !added.is_empty() {
             expect_not_smart(list)?;
         }
+
         added.iter().try_for_each(|user| self.expect_reachable(cx, user, &edit.user))?;
         expect_at_most(
             list.editors.difference(&removed).count() + added.len(),

@@ -1,4 +1,5 @@
-//! Stores the rules of smart playlists. What they mean needs Unicode tables and a date, so that is left to the node.
+//! Stores the rules of smart playlists. What they mean needs Unicode tables and a date, so that is
+//! left to the node.
 
 use std::sync::Arc;
 
@@ -33,6 +34,7 @@ impl Playlists {
             );
             return Err(Rejection::other(ErrorCode::Limit, message));
         }
+
         let settings = save.settings.clone().unwrap_or_default();
         if save.is_new {
             self.expect_space_for_rules(&edit.user)?;

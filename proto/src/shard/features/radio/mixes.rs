@@ -29,6 +29,7 @@ impl Radio {
         {
             return Err(Malformed::Contradiction("mixes beyond their limits").into());
         }
+
         let user = User::of(&sender.author);
         if self.mixes(&user, &set.kind).map_or(0, |old| old.until_unix) == store.replaces_unix {
             let sets = &mut self.profile_mut(user)?.sets;

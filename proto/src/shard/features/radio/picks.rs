@@ -22,7 +22,8 @@ use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1 as log;
 
 impl Radio {
-    /// What a room's automatic songs are chosen from: what the person who started its radio may play there, or else its owner.
+    /// What a room's automatic songs are chosen from: what the person who started its radio may
+    /// play there, or else its owner.
     #[doc(hidden)]
     pub fn radio_viewer(&self, view: View<'_>, code: &RoomCode) -> Option<Viewer> {
         let person = match &self.room(code)?.station {
@@ -93,6 +94,7 @@ fn expect_pick(
         }
         return Ok(view.guest_access.automatic_viewer(view, by.id(), code));
     }
+
     evenings.expect_requests_open(code)?;
     let both = view.library.radio.room(code).zip(view.room(code));
     let (radio, room) = both.ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
@@ -101,8 +103,11 @@ fn expect_pick(
     let is_early = radio.station.is_none()
         && orders.stored_order(code).is_some()
         && orders.has_unqueued_songs(view, code, times.audible);
-    let viewer = view.library.radio.radio_viewer(view, code).filter(|_| is_due && !is_early);
-    viewer.ok_or(Rejection::Stale { number: pick.picks, last: radio.picks })
+    let stale = Rejection::Stale { number: pick.picks, last: radio.picks };
+    if !is_due || is_early {
+        return Err(stale);
+    }
+    view.library.radio.radio_viewer(view, code).ok_or(stale)
 }
 
 /// Applies the part of a change that concerns automatic songs, around the rest of it.
@@ -120,6 +125,7 @@ pub(in crate::shard) fn change_room_and_radio(
     } else if stops {
         cx.expect_role(code, &sender.author, Role::Dj)?;
     }
+
     cx.change_room_library(change, sender, times, applied)?;
     if let Some(is_on) = change.autoplay {
         cx.radio_mut().set_autoplay(code, is_on);
@@ -143,8 +149,9 @@ pub(in crate::shard) fn settle_all_picks(
     }
 }
 
-/// Withdraws a room's picks if they no longer belong there, or else keeps them last. It moves rather than inserts, because
-/// fair turns leave a moved entry where it is and go on sorting the others.
+/// Withdraws a room's picks if they no longer belong there, or else keeps them last. It moves
+/// rather than inserts, because fair turns leave a moved entry where it is and go on sorting the
+/// others.
 fn settle_picks(cx: &mut dyn Context, code: &RoomCode, times: Times) -> Vec<Event> {
     if cx
         .library
@@ -154,6 +161,7 @@ fn settle_picks(cx: &mut dyn Context, code: &RoomCode, times: Times) -> Vec<Even
     {
         return end_station(cx, code, times);
     }
+
     let Some((radio, room)) = cx.library.radio.room(code).zip(cx.room(code)) else {
         return Vec::new();
     };
@@ -161,6 +169,7 @@ fn settle_picks(cx: &mut dyn Context, code: &RoomCode, times: Times) -> Vec<Even
     if !radio.is_active(room, at) {
         return withdraw_picks(cx, code, None, times);
     }
+
     // An order has its picks last.
     if cx.orders().stored_order(code).is_some() {
         return Vec::new();

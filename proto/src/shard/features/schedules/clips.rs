@@ -1,4 +1,5 @@
-//! The clips of a room's announcements. Each pins its track, which would otherwise be forgotten between two plays.
+//! The clips of a room's announcements. Each pins its track, which would otherwise be forgotten
+//! between two plays.
 
 use super::{Context, Schedules};
 use crate::author::User;
@@ -41,7 +42,8 @@ impl Schedules {
         due
     }
 
-    /// Whether a device reports that it has heard an announcement. Of an entry that the room has forgotten, only the track tells.
+    /// Whether a device reports that it has heard an announcement. Of an entry that the room has
+    /// forgotten, only the track tells.
     pub(in crate::shard) fn is_announcement(&self, room: &Room, heard: &HeardSpan) -> bool {
         if let Some(entry) = room.entry(EntryId(heard.entry)) {
             return entry.added_by.is_announcement();
@@ -66,11 +68,13 @@ impl Schedules {
             Some(clip) => clip,
             None => self.admit_clip(cx, track, act)?,
         };
+
         clip.by = User::of(by).to_string();
         if !asked.title.is_empty() {
             check_text("a title", TAG_BYTES_MAX, &asked.title).map_err(Malformed::from)?;
             clip.title.clone_from(&asked.title);
         }
+
         clip.every_minutes = asked.every_minutes.unwrap_or(clip.every_minutes);
         if clip.every_minutes > EVERY_MINUTES_MAX {
             let message =
@@ -83,6 +87,7 @@ impl Schedules {
         if asked.next {
             queue(cx, &clip, act, applied)?;
         }
+
         let id = clip.id;
         let clips = &mut self.of_room(code).clips;
         match clips.iter_mut().find(|known| known.id == id) {
@@ -100,8 +105,10 @@ impl Schedules {
         act: Act<'_>,
     ) -> Result<StoredClip, Rejection> {
         let may_hear = act.by.id().is_none_or(|person| cx.view().may_hear(person, &track));
-        let song =
-            cx.view().song(&track, "").filter(|_| may_hear).ok_or(Rejection::TrackGone(track))?;
+        if !may_hear {
+            return Err(Rejection::TrackGone(track));
+        }
+        let song = cx.view().song(&track, "").ok_or(Rejection::TrackGone(track))?;
         cx.expect_available(track, act.by, act.code)?;
         let lengths = Flicks::from_secs(REPEATED_SECS_MIN)..=Flicks::from_secs(CLIP_SECS_MAX);
         if !lengths.contains(&song.length()) {
@@ -112,6 +119,7 @@ impl Schedules {
         if self.of_room(act.code).clips.len() >= CLIPS_MAX {
             return Err(Denial::Full("announcements in a room", CLIPS_MAX).into());
         }
+
         let id = self.new_id(act.code)?;
         cx.clips().keep(track);
         Ok(StoredClip {
@@ -142,7 +150,8 @@ impl Schedules {
     }
 }
 
-/// A silent room has no gap between songs, and nothing follows the last song. Of live sound, only a station can be interrupted.
+/// A silent room has no gap between songs, and nothing follows the last song. Of live sound, only a
+/// station can be interrupted.
 fn is_due(
     core: &Core,
     evenings: &Evenings,

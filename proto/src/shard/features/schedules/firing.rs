@@ -1,6 +1,7 @@
 //! Fires one occurrence of a weekly time, or records that it was missed.
 //!
-//! A time acts through the code that applies people's commands, with the rights of the person who has saved it.
+//! A time acts through the code that applies people's commands, with the rights of the person who
+//! has saved it.
 
 use super::context::atomically;
 use super::misses::push_bounded;
@@ -25,7 +26,8 @@ use crate::wire::log::v1::{
 };
 use crate::wire::v1::{MissedTime, WeeklyTime};
 
-/// A month of a daily time. A list rather than the last date, so that a clock that was far ahead once blocks nothing afterwards.
+/// A month of a daily time. A list rather than the last date, so that a clock that was far ahead
+/// once blocks nothing afterwards.
 const SETTLED_DATES_MAX: usize = 32;
 const TOO_LATE: &str =
     "it was over ten minutes late; the server may have been off, asleep or without a majority";
@@ -53,7 +55,8 @@ impl Schedules {
         Ok(author)
     }
 
-    /// If the action is refused, the occurrence stays pending. The leader then tries again, or proposes its failure.
+    /// If the action is refused, the occurrence stays pending. The leader then tries again, or
+    /// proposes its failure.
     pub(super) fn fire(
         &mut self,
         cx: &mut dyn Context,
@@ -68,15 +71,14 @@ impl Schedules {
                 && it.version == fire.version
                 && it.is_pending(fire.date, fire.due_unix)
         };
+
         let schedule = self.of_room(code);
         let Some(at) = schedule.times.iter().position(is_pending) else {
             return Err(Rejection::other(ErrorCode::Stale, "this time has fired or was changed"));
         };
         let stored = schedule.times[at].clone();
         let time = stored.time.clone().unwrap_or_default();
-        // The proposal may have waited for a leader since the clock was read.
-        let waited_ms = times.stamp.as_millis() - SharedTime(fire.read_at).as_millis();
-        let now_unix = now_unix.saturating_add(waited_ms.max(0) / 1000);
+        let now_unix = now_unix.saturating_add(secs_waited(fire, times));
         let is_late = now_unix.saturating_sub(fire.due_unix) > FireTime::LATE_SECS_MAX;
         let times = Times { is_scheduled: cx.level >= FeatureLevel::SCHEDULED, ..times };
         let schedule = self.of_room(code);
@@ -143,7 +145,8 @@ impl Schedules {
         let by = self.scheduler_of(cx, act.code, stored).ok()?;
         let act = Act { by: &by, ..act };
 
-        // A refusal must become a miss. An occurrence that stayed pending would hold up the room's later ones.
+        // A refusal must become a miss. An occurrence that stayed pending would hold up the room's
+        // later ones.
         let mut steps = Applied::only(Outcome::Nothing);
         let problems = atomically(cx, |cx| self.close(cx, time, fire, act, &mut steps)).ok()?;
         applied.events.extend(steps.events);
@@ -250,6 +253,12 @@ impl Schedules {
     }
 }
 
+/// The proposal may have waited for a leader since the clock was read.
+fn secs_waited(fire: &FireTime, times: Times) -> i64 {
+    let waited_ms = times.stamp.as_millis() - SharedTime(fire.read_at).as_millis();
+    waited_ms.max(0) / 1000
+}
+
 /// Names the announcements that end with an evening, without having played.
 fn dropped_announcements(core: &Core, act: Act<'_>) -> Vec<String> {
     let room = &core.rooms[act.code];
@@ -260,7 +269,8 @@ fn dropped_announcements(core: &Core, act: Act<'_>) -> Vec<String> {
         .collect()
 }
 
-/// It also takes over an earlier pause, because some of those end by themselves: an idle one, and that of a host that quit.
+/// It also takes over an earlier pause, because some of those end by themselves: an idle one, and
+/// that of a host that quit.
 fn pause(cx: &mut dyn Context, act: Act<'_>, applied: &mut Applied) -> Result<(), Rejection> {
     send(cx, &Command::Pause { entry: None }, act, applied)?;
     let is_own = cx.rooms[act.code].stopped().is_some_and(|pause| pause.by.is_schedule());
@@ -292,7 +302,8 @@ fn start_station(
     Ok(())
 }
 
-/// A list waits for a pipe or a capture, so a paused one would keep an alarm silent. Returns why the list waits, if it does.
+/// A list waits for a pipe or a capture, so a paused one would keep an alarm silent. Returns why
+/// the list waits, if it does.
 fn end_paused_pipe(
     cx: &mut dyn Context,
     act: Act<'_>,

@@ -1,4 +1,5 @@
-//! The speakers of a weekly time. They are house speakers, because only those keep their ids from one run to the next.
+//! The speakers of a weekly time. They are house speakers, because only those keep their ids from
+//! one run to the next.
 
 use std::fmt::Display;
 
@@ -32,6 +33,7 @@ pub(super) fn resolve(
     if time.speakers.len() > SPEAKERS_MAX {
         return Err(Denial::Full("speakers of one time", SPEAKERS_MAX).into());
     }
+
     let house = speakers.speaker_list(core, by.id().ok_or(Denial::NeedsLogin)?).house;
     let mut resolved = Vec::new();
     for asked in &time.speakers {

@@ -48,7 +48,8 @@ impl WeeklyTime {
     #[doc(hidden)]
     pub const DAILY_MIX: &'static str = "daily-mix";
 
-    /// Whether its `list` is a station or the daily mix, which only [`FeatureLevel::SCHEDULED`] knows.
+    /// Whether its `list` is a station or the daily mix, which only [`FeatureLevel::SCHEDULED`]
+    /// knows.
     #[doc(hidden)]
     pub fn has_station_or_mix(&self) -> bool {
         self.station().is_some() || self.list == Self::DAILY_MIX
@@ -99,14 +100,17 @@ impl Schedules {
             self.of_room(act.code).times.push(stored);
             return Ok(id);
         }
+
         let id = time.id;
         let mut known = self.of_room(act.code).times.iter_mut();
         let Some(old) = known.find(|it| it.id() == id) else { return Err(super::unknown(id)) };
         let before = old.time.take().unwrap_or_default();
-        // An alarm that is moved to later this morning sounds again. One that only gets other music does not.
+        // An alarm that is moved to later this morning sounds again. One that only gets other music
+        // does not.
         if before.minute == time.minute && before.zone == time.zone {
             stored.settled_dates = std::mem::take(&mut old.settled_dates);
         }
+
         stored.version = old.version + 1;
         stored.time = Some(WeeklyTime { fired_unix: before.fired_unix, ..time });
         *old = stored;
@@ -136,6 +140,7 @@ fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
     if time.minute >= MINUTES_PER_DAY {
         return Err(invalid("the time must be from 00:00 to 23:59"));
     }
+
     check_text("a time zone", ZONE_BYTES_MAX, &time.zone).map_err(Malformed::from)?;
     let has_music = !time.list.is_empty() || !time.list_title.is_empty() || time.shuffle;
     if Action::of(time)? != Action::Start && (has_music || !time.speakers.is_empty()) {
@@ -150,6 +155,7 @@ fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
         check_text("the title of a list", TAG_BYTES_MAX, &time.list_title)
             .map_err(Malformed::from)?;
     }
+
     match time.volume {
         Some(101..) => Err(invalid("the volume must be from 0 to 100")),
         Some(_) if time.speakers.is_empty() => {

@@ -13,7 +13,8 @@ use crate::wire::v1 as wire;
 const AHEAD_MS_MAX: i64 = 10_000;
 
 impl Speakers {
-    /// Adds a speaker to an account's list. `known` is the revision at which the speaker last saw itself listed.
+    /// Adds a speaker to an account's list. `known` is the revision at which the speaker last saw
+    /// itself listed.
     pub(super) fn attach(
         &self,
         account: &mut AccountSpeakers,
@@ -29,6 +30,7 @@ impl Speakers {
         {
             new.stop(at_ms.max(now_ms));
         }
+
         let is_full = account.speakers.len() >= SPEAKERS_MAX;
         match account.expect_mut(&id) {
             Ok(listed) if listed.room == new.room => {}
@@ -75,11 +77,13 @@ impl Speakers {
         else {
             return Ok(());
         };
+
         // For a speaker that was asked to take the sound, the cap was checked when it was asked.
         if take.also && taker.asked_room != taker.room {
             account.expect_below(self.cap, &taker.id)?;
         }
-        // A borrowed speaker runs on its owner's machine, so it silences the borrower's others only when it was asked to.
+        // A borrowed speaker runs on its owner's machine, so it silences the borrower's others only
+        // when it was asked to.
         let is_asked_alone = !taker.asked_room.is_empty() && !taker.asked_also;
         let silences_others = !take.also && (!taker.is_borrowed || is_asked_alone);
         let at_ms = take.at_ms.min(now_ms + AHEAD_MS_MAX).max(0);
@@ -117,8 +121,9 @@ pub(super) fn adjust(
     Ok(())
 }
 
-/// A player that was restarted after a crash has waited in silence for its predecessor, and inherits the sound. One that
-/// was told to stay silent does not, so that a power cut starts no music.
+/// A player that was restarted after a crash has waited in silence for its predecessor, and
+/// inherits the sound. One that was told to stay silent does not, so that a power cut starts no
+/// music.
 pub(super) fn remove_dead(account: &mut AccountSpeakers, id: &str) {
     let Some(index) = account.speakers.iter().position(|speaker| speaker.id == id) else { return };
     let dead = account.speakers.remove(index);

@@ -1,7 +1,9 @@
-//! House speakers: those that outlive their rooms, and that their owners may lend to other accounts.
+//! House speakers: those that outlive their rooms, and that their owners may lend to other
+//! accounts.
 //!
-//! A borrowed speaker moves into the borrower's list. Hand-offs, the volume, the cap and the personal room therefore treat it as
-//! one of the borrower's own. It returns as soon as it neither sounds nor is asked to.
+//! A borrowed speaker moves into the borrower's list. Hand-offs, the volume, the cap and the
+//! personal room therefore treat it as one of the borrower's own. It returns as soon as it neither
+//! sounds nor is asked to.
 
 mod access;
 mod attach;
@@ -30,10 +32,12 @@ pub(in crate::shard) struct HouseCall<'a> {
 }
 
 impl Speakers {
-    /// Adds a house speaker to a room for a person who is not there to be asked. Only its owner takes it from somebody else.
+    /// Adds a house speaker to a room for a person who is not there to be asked. Only its owner
+    /// takes it from somebody else.
     ///
     /// # Errors
-    /// If the person may not use it or enter the room, if it is not running, or if it is in use. Nothing has changed then.
+    /// If the person may not use it or enter the room, if it is not running, or if it is in use.
+    /// Nothing has changed then.
     pub(in crate::shard) fn send_house_speaker(
         &mut self,
         cx: &mut dyn Context,
@@ -50,6 +54,7 @@ impl Speakers {
             let message = format!("{user} was using it, and only its owner's times take it over");
             return Err(Rejection::other(ErrorCode::NotAllowed, message));
         }
+
         let send = SendSoundRequest {
             speaker: speaker.to_owned(),
             room: room.to_string(),
@@ -57,12 +62,14 @@ impl Speakers {
             take_over,
             request: String::new(),
         };
+
         let level = AdjustSpeakerRequest {
             speaker: speaker.to_owned(),
             volume: volume.map(checked_volume).transpose()?,
             muted: Some(false),
             ..Default::default()
         };
+
         let edit = &mut Edit { times: times.without_lead(), is_bridged: false, applied };
         self.send_in_house(cx, person, speaker, &send, edit)?;
         self.adjust_in_house(cx, person, &level, edit)
@@ -80,13 +87,14 @@ impl Speakers {
         let mut row = self.running_row(&record)?.clone();
         let code = cx.entered_room(Some(person), &send.room)?;
         let holder = record.holder();
-        let displaced = self.room_played_by(cx, &record).filter(|_| holder != person);
+        let displaced = if holder == person { None } else { self.room_played_by(cx, &record) };
         if displaced.is_some_and(|room| *room.code() == code) {
             return Ok(());
         }
         if !send.take_over && self.is_busy_for(cx, person, &record) {
             return Err(refusal_while_busy(cx, &record));
         }
+
         let is_takeover = displaced.is_some();
         if holder != person || row.room != code.as_str() {
             pass_on(&mut record, &mut row, person, &code, edit.now_ms());
@@ -98,6 +106,7 @@ impl Speakers {
         if is_bridge_at_home {
             account.expect_mut(&record.run)?.leave_room(edit.now_ms());
         }
+
         account.takeover = None;
         if holder != person {
             self.unlist_speaker(cx, holder, &record.run, edit);
@@ -105,6 +114,7 @@ impl Speakers {
         if is_takeover {
             self.note_takeover(holder, &record.name, person, edit);
         }
+
         self.put_house(record);
         self.store_moved(cx, person, account, edit);
         self.release_unused(cx, person, edit);
@@ -135,7 +145,8 @@ impl Speakers {
         Ok(())
     }
 
-    /// Returns the borrowed speakers that a person has stopped, and lets their own stopped bridges play their own rooms again.
+    /// Returns the borrowed speakers that a person has stopped, and lets their own stopped bridges
+    /// play their own rooms again.
     pub(super) fn release_unused(
         &mut self,
         cx: &mut dyn Context,
@@ -215,16 +226,18 @@ impl Speakers {
     }
 }
 
-/// Gives a speaker the room and the volume that it had before it was lent. It does not sound again in a personal room,
-/// whose owner may have gone on listening elsewhere.
+/// Gives a speaker the room and the volume that it had before it was lent. It does not sound again
+/// in a personal room, whose owner may have gone on listening elsewhere.
 fn restore_speaker(core: &Core, record: &mut StoredHouseSpeaker, row: &mut Speaker, now_ms: i64) {
     row.leave_room(now_ms);
     row.is_borrowed = false;
     let Some(before) = record.before_loan.take() else { return };
     row.volume = before.volume;
     row.muted = before.muted;
-    let room = core.entered_room(Some(record.owner_id()), &before.room).ok();
-    let Some(room) = room.filter(|_| !row.is_bridge) else { return };
+    if row.is_bridge {
+        return;
+    }
+    let Ok(room) = core.entered_room(Some(record.owner_id()), &before.room) else { return };
     row.room = room.to_string();
     if before.is_wanted() && !core.is_personal(&room) {
         row.asked_room = room.to_string();
@@ -258,6 +271,7 @@ fn pass_on(
         row.volume = before.volume;
         row.muted = before.muted;
     }
+
     row.leave_room(now_ms);
     row.room = room.to_string();
     row.is_borrowed = is_loan;

@@ -1,6 +1,8 @@
-//! The personal room follows its owner's speakers: it pauses when the last one stops, and goes on when one takes the sound.
+//! The personal room follows its owner's speakers: it pauses when the last one stops, and goes on
+//! when one takes the sound.
 //!
-//! A speaker that vanishes may still play from its buffer. So the room plays on, and only later returns to a bookmark.
+//! A speaker that vanishes may still play from its buffer. So the room plays on, and only later
+//! returns to a bookmark.
 
 use super::Context;
 use crate::author::Author;
@@ -26,7 +28,8 @@ const SETTINGS: [Setting; 3] = [
 const PAUSED: EventKind = EventKind::Paused { nobody_listening: true };
 
 impl Speakers {
-    /// Makes the personal room follow a change of speakers. `account` already has the change, and the stored list does not.
+    /// Makes the personal room follow a change of speakers. `account` already has the change, and
+    /// the stored list does not.
     pub(super) fn follow_in_personal_room(
         &self,
         cx: &mut dyn Context,
@@ -111,7 +114,8 @@ fn mark(room: &Room, seen_ms: i64) -> Option<Bookmark> {
     Some(Bookmark { seen_ms, entry: heard.entry?.id.0, position: heard.position.0 })
 }
 
-/// The events that pause a room at a bookmark. There are none if somebody has controlled the room since.
+/// The events that pause a room at a bookmark. There are none if somebody has controlled the room
+/// since.
 fn rewind_events(room: &Room, bookmark: Bookmark, now: SharedTime) -> Vec<EventKind> {
     let by_person = room.last_action().filter(|last| last.what != Action::PausedNobodyListening);
     if by_person.is_some_and(|last| last.at.as_millis() >= bookmark.seen_ms) {

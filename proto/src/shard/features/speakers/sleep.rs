@@ -1,4 +1,5 @@
-//! An account's sleep timer. The cluster keeps it, because the phone that has set it may be locked or off when it ends.
+//! An account's sleep timer. The cluster keeps it, because the phone that has set it may be locked
+//! or off when it ends.
 
 use super::{Context, Edit};
 use crate::author::Author;
@@ -18,7 +19,8 @@ const PAUSE: Command = Command::Pause { entry: None };
 const AFTER_SECS_MAX: u32 = 24 * 3600;
 /// How far ahead the leader may announce the end.
 const AHEAD_MAX: Flicks = Flicks::from_secs(2);
-/// A timer waits this long for a song to play, or for a cluster that was down. After that it would stop the next day's music.
+/// A timer waits this long for a song to play, or for a cluster that was down. After that it would
+/// stop the next day's music.
 const PATIENCE: Flicks = Flicks::from_secs(10 * 60);
 
 impl Speakers {
@@ -32,11 +34,14 @@ impl Speakers {
     ) -> Option<SharedTime> {
         let timer = self.of(person)?.sleep.as_ref()?;
         let at = SharedTime::from_millis(timer.at_ms);
-        let Some(room) = room_of_sleep(core, timer).filter(|_| timer.after_song) else {
+        if !timer.after_song {
             return Some(at);
-        };
+        }
+        let Some(room) = room_of_sleep(core, timer) else { return Some(at) };
+
         let current = room.at(now.max(room.last_effective()));
-        let song_end = current.until.filter(|_| current.playing && current.entry.is_some());
+        let is_playing = current.playing && current.entry.is_some();
+        let song_end = if is_playing { current.until } else { None };
         Some(song_end.unwrap_or(at.max(room.last_effective()) + PATIENCE))
     }
 
@@ -57,7 +62,8 @@ impl Speakers {
         Ok(())
     }
 
-    /// Does nothing unless the timer is due, since it may have been changed after the leader looked.
+    /// Does nothing unless the timer is due, since it may have been changed after the leader
+    /// looked.
     pub(super) fn end_sleep(
         &mut self,
         cx: &mut dyn Context,
@@ -69,11 +75,13 @@ impl Speakers {
         else {
             return;
         };
+
         let mut account = self.speakers_of(person);
         let Some(timer) = account.sleep.take() else { return };
         let sounding = room_of_sleep(cx, &timer).filter(|room| room.is_sounding());
-        let code = sounding.filter(|_| now <= at + PATIENCE).map(|room| room.code().clone());
-        if let Some(code) = code {
+        if let Some(code) = sounding.map(|room| room.code().clone())
+            && now <= at + PATIENCE
+        {
             let times = Times { audible: at.max(now), ..edit.times };
             // Somebody who has lost the right to pause still wants their own speakers quiet.
             if timer.mutes || pause_for_sleep(cx, person, &code, times, edit).is_err() {

@@ -21,6 +21,7 @@ impl Catalog<'_> {
             let message = format!("{} can't replace the upload {}", song.id, upload.id);
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
+
         let keep = song.id;
         let drop = upload.id;
         self.playlists.redirect_entries(&mut CoreEditor(self.core), keep, drop);
@@ -47,7 +48,8 @@ impl Catalog<'_> {
             && holds.all(|(_, holder)| self.keeps_access(holder, song))
     }
 
-    /// Whether somebody whose playlists or likes name the upload can play the song instead. Guests get theirs from rooms.
+    /// Whether somebody whose playlists or likes name the upload can play the song instead. Guests
+    /// get theirs from rooms.
     fn keeps_access(&self, holder: Option<PersonId>, song: &Item) -> bool {
         let person = holder.and_then(|id| self.core.people.get(id));
         person.is_some_and(|it| it.kind == Kind::Guest)

@@ -21,16 +21,19 @@ impl Catalog<'_> {
         self.core.put_item(new);
     }
 
-    /// Makes one item, with the older id, of one that has lost its file and the one that has it now. `is_compared`: the file has the
-    /// sound of the first one's copy.
+    /// Makes one item, with the older id, of one that has lost its file and the one that has it
+    /// now. `is_compared`: the file has the sound of the first one's copy.
     pub(super) fn merge_items(&mut self, absent: ItemId, present: ItemId, is_compared: bool) {
         let item = |id| self.core.library.item(id).filter(|it| it.source.is_some()).cloned();
         let (Some(absent), Some(present)) = (item(absent), item(present)) else { return };
         let is_offline = self.core.library.source_of(&absent).is_some_and(|it| !it.is_online);
         let may_merge = absent.id != present.id && (absent.is_missing || is_compared && is_offline);
-        let Some(regions) = common(&absent.regions, &present.regions).filter(|_| may_merge) else {
+        if !may_merge {
             return;
-        };
+        }
+
+        let Some(regions) = common(&absent.regions, &present.regions) else { return };
+
         let mut new = Item { regions, ..self.with_file(&absent, &present, true) };
         if is_compared && new.track.is_some() && new.track != present.track {
             new.copy_state = CopyState::Unchecked;
@@ -42,6 +45,7 @@ impl Catalog<'_> {
         if new.track != absent.track && !is_compared {
             self.set_aside(&absent, &new);
         }
+
         new.added_unix = absent.added_unix.min(present.added_unix);
         new.used = absent.used.max(present.used);
         let keep = absent.id.min(present.id);
@@ -64,6 +68,7 @@ impl Catalog<'_> {
             state if has_moved || state == CopyState::Moved => CopyState::Moved,
             _ => CopyState::Changed,
         };
+
         let left = old.source.filter(|from| self.outlasts_move(*from, found.source));
         let earlier = old.restricted_by().iter().chain(found.restricted_by()).chain(&left);
         let earlier: BTreeSet<_> = earlier.filter(|id| Some(**id) != found.source).collect();
@@ -72,14 +77,15 @@ impl Catalog<'_> {
             details: found.details.clone(),
             is_missing: found.is_missing,
             is_explicit: found.is_explicit,
-            track: old.track.filter(|_| was.sound() == is.sound()),
+            track: if was.sound() == is.sound() { old.track } else { None },
             copy_state,
             restricted_by: earlier.into_iter().copied().collect(),
             ..old.clone()
         }
     }
 
-    /// A source that was renamed has passed its restriction on as a whole, so its songs need not carry it.
+    /// A source that was renamed has passed its restriction on as a whole, so its songs need not
+    /// carry it.
     fn outlasts_move(&self, from: SourceId, to: Option<SourceId>) -> bool {
         let Some(old) = self.core.library.source(from).filter(|it| it.is_limited()) else {
             return false;

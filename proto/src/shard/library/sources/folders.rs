@@ -16,7 +16,8 @@ use crate::shard::{Applied, Times};
 use crate::wire::log::v1 as log;
 use log::folder_change::Kind;
 
-/// If this many songs move at once, they count as part of a collection, whatever the size of their new source.
+/// If this many songs move at once, they count as part of a collection, whatever the size of their
+/// new source.
 const SPLIT_SONGS: usize = 100;
 
 impl Catalog<'_> {
@@ -87,7 +88,9 @@ impl Catalog<'_> {
         source.location = claim.location;
         source.is_dropped = false;
         let predecessor = SourceId(claim.predecessor);
-        if let Some(old) = self.core.library.source(predecessor).filter(|_| predecessor != id) {
+        if predecessor != id
+            && let Some(old) = self.core.library.source(predecessor)
+        {
             source.predecessor = Some(predecessor);
             source.copies_all = old.copies_all;
             if !source.is_limited() {
@@ -110,11 +113,13 @@ impl Catalog<'_> {
             .count()
     }
 
-    /// A folder that was split off such a source is copied as a whole too. A few songs that move into another change nothing.
+    /// A folder that was split off such a source is copied as a whole too. A few songs that move
+    /// into another change nothing.
     pub(super) fn keep_copying(&mut self, id: SourceId, arrivals: usize) {
-        let Some(source) = self.core.library.source(id).filter(|_| arrivals > 0).cloned() else {
+        if arrivals == 0 {
             return;
-        };
+        }
+        let Some(source) = self.core.library.source(id).cloned() else { return };
         let songs = self.core.library.items().filter(|item| item.source == Some(id)).count();
         if arrivals >= SPLIT_SONGS || 2 * arrivals > songs {
             self.core.put_source(id, Source { copies_all: true, ..source });
@@ -132,8 +137,8 @@ impl Catalog<'_> {
         Count::of(moved.len())
     }
 
-    /// Its restriction stays, and so do the entries of the songs that are limited or that somebody refers to. Those are missing until
-    /// a scan finds them again.
+    /// Its restriction stays, and so do the entries of the songs that are limited or that somebody
+    /// refers to. Those are missing until a scan finds them again.
     pub(super) fn forget_source(&mut self, id: SourceId, source: Source) {
         self.playlists.drop_mirrors(&mut CoreEditor(self.core), id);
         let before = self.core.library.clone();

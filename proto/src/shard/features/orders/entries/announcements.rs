@@ -1,4 +1,5 @@
-//! Keeps a room from repeating an announcement. Listeners repeat entries by themselves, and take it for a song.
+//! Keeps a room from repeating an announcement. Listeners repeat entries by themselves, and take it
+//! for a song.
 
 use super::Update;
 use crate::author::Author;
@@ -13,7 +14,8 @@ impl Update<'_> {
         }
     }
 
-    /// With nothing else to play, a room that repeats begins an announcement again after its row has ended.
+    /// With nothing else to play, a room that repeats begins an announcement again after its row
+    /// has ended.
     pub(super) fn end_repeated_announcement(&mut self) {
         if self.order.current.is_some() {
             return;

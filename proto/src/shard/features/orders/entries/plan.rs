@@ -99,16 +99,18 @@ impl Plan {
 
     /// A room repeats its queue by itself, so a short list needs to be in it only once.
     fn drop_repetitions(&mut self, order: &Order) {
-        let Some(current) = order.current.as_ref().filter(|_| !order.is_switching()) else {
+        if order.is_switching() {
             return;
-        };
+        }
+        let Some(current) = &order.current else { return };
         let Some(again) = self.rows.iter().position(|it| it.row.id == current.id) else { return };
         if self.rows.iter().zip(&self.rows[again + 1..]).all(|(a, b)| a.row.id == b.row.id) {
             self.rows.truncate(again);
         }
     }
 
-    /// An entry that has lost its row may serve another one with the same song, as when repeat has queued it again.
+    /// An entry that has lost its row may serve another one with the same song, as when repeat has
+    /// queued it again.
     fn reuse(&mut self, waiting: &[Entry]) {
         let used: BTreeSet<EntryId> = self.rows.iter().filter_map(|row| row.entry).collect();
         let mut spare: Vec<&Entry> = waiting.iter().filter(|it| !used.contains(&it.id)).collect();
@@ -122,13 +124,15 @@ impl Plan {
 
 /// Whether the file of a song that was queued ahead has changed since.
 fn is_outdated(core: &Core, row: &Row, entry: &Entry) -> bool {
-    let item = row.item.filter(|_| row.track.is_none()).and_then(|id| core.library.item(id));
-    item.is_some_and(|it| {
-        it.current_track() != Some(entry.track) && !it.is_missing && it.edition() != 0
-    })
+    if row.track.is_some() {
+        return false;
+    }
+    let Some(item) = row.item.and_then(|id| core.library.item(id)) else { return false };
+    item.current_track() != Some(entry.track) && !item.is_missing && item.edition() != 0
 }
 
-/// Each entry to move, and the one that it goes before. A longest increasing subsequence stays where it is.
+/// Each entry to move, and the one that it goes before. A longest increasing subsequence stays
+/// where it is.
 pub(super) fn moves(actual: &[EntryId], wanted: &[EntryId]) -> Vec<(EntryId, Option<EntryId>)> {
     let index: BTreeMap<EntryId, usize> = wanted.iter().copied().zip(0..).collect();
     let mut ends = Vec::<usize>::new();

@@ -10,7 +10,8 @@ use crate::shard::features::orders::songs;
 use crate::wire::log::v1::Placement;
 
 impl Update<'_> {
-    /// Runs in every update, since an undone clear or an excerpt that was on its way can bring such songs back.
+    /// Runs in every update, since an undone clear or an excerpt that was on its way can bring such
+    /// songs back.
     pub(super) fn drop_withheld(&mut self) {
         let Some(scope) = self.cx.view().guest_access.guest_scope(self.cx, self.act.code) else {
             return;
@@ -28,6 +29,7 @@ impl Update<'_> {
                 None => row.is_automatic && row.item.is_some_and(is_outside),
             },
         };
+
         let has_withheld_row = |entry: &&Entry| {
             view.library.items_of(entry.track).any(|item| !scope.includes(item))
                 && order
@@ -35,6 +37,7 @@ impl Update<'_> {
                     .and_then(|id| order.row(id))
                     .is_some_and(|row| is_withheld(&row))
         };
+
         let mut removed: Vec<&Entry> = queue.iter().skip(1).filter(has_withheld_row).collect();
         let is_heard =
             order.current.take_if(|row| is_withheld(row)).is_some() && !order.is_switching();
@@ -43,6 +46,7 @@ impl Update<'_> {
             let is_its_row = |row: &&Row| songs::track_of(view.core, row) == Some(entry.track);
             order.is_switching() && order.history.iter().filter(is_its_row).any(is_withheld)
         };
+
         let cuts_skipped = view.level >= FeatureLevel::TRUST;
         // The current one goes last, so that none of the others begins.
         removed.extend(queue.first().filter(|it| is_heard || cuts_skipped && was_skipped(it)));
@@ -50,9 +54,10 @@ impl Update<'_> {
         order.picks.retain(|row| !is_withheld(row));
         order.history.retain(|row| !is_withheld(row));
         order.earlier.retain(|row| !is_withheld(row));
-        if let Some(list) = order.list.as_mut().filter(|_| is_automatic) {
+        if is_automatic && let Some(list) = &mut order.list {
             list.keep(|slot| !is_outside(slot.item));
         }
+
         for entry in removed {
             self.append(EventKind::Removed { entry: entry.id }, &Author::upkeep());
         }

@@ -14,7 +14,8 @@ use crate::wire::log::v1::StoredHouseSpeaker;
 use crate::wire::v1::Speaker;
 
 impl Speakers {
-    /// The room that a borrowed speaker may hear now, and its borrower. `run` counts only with the speaker's own login.
+    /// The room that a borrowed speaker may hear now, and its borrower. `run` counts only with the
+    /// speaker's own login.
     #[doc(hidden)]
     pub fn borrowed_room<'a>(
         &self,
@@ -54,8 +55,8 @@ impl Speakers {
         room.is_some_and(|(code, _)| core.uses.entries_in(track, &code) > 0)
     }
 
-    /// The last loan of a speaker for a room that began by `at_ms`: its borrower, and its shared time in ms. It may have ended,
-    /// because the final plays arrive after that.
+    /// The last loan of a speaker for a room that began by `at_ms`: its borrower, and its shared
+    /// time in ms. It may have ended, because the final plays arrive after that.
     #[doc(hidden)]
     pub fn borrowed_time<'a>(
         &self,
@@ -79,7 +80,8 @@ impl Speakers {
         self.house.get(id).is_some_and(|record| self.loan_in_force(core, record).is_some())
     }
 
-    /// In whose list the speaker is that a person names from a login. Only a borrowed speaker's own login finds it by its run.
+    /// In whose list the speaker is that a person names from a login. Only a borrowed speaker's own
+    /// login finds it by its run.
     #[doc(hidden)]
     pub fn speaker_holder(
         &self,
@@ -103,7 +105,8 @@ impl Speakers {
         House::is_id(id).then(|| id.to_owned())
     }
 
-    /// The right to see a house speaker, play on it and set its volume. Guests are never among its users.
+    /// The right to see a house speaker, play on it and set its volume. Guests are never among its
+    /// users.
     pub(super) fn usable_speaker(
         &self,
         person: PersonId,
@@ -161,7 +164,8 @@ impl Speakers {
         usable.find(|record| record.run == run && record.device == device)
     }
 
-    /// A loan ends with its borrower's last login or access to the room, and with the speaker's own login.
+    /// A loan ends with its borrower's last login or access to the room, and with the speaker's own
+    /// login.
     fn loan_in_force<'a>(
         &self,
         core: &'a Core,

@@ -14,7 +14,8 @@ use crate::wire::log::v1::speakers_change::Kind;
 use crate::wire::v1::{AttachSpeakerRequest, Speaker};
 
 impl Speakers {
-    /// A borrowed speaker stays where it is. This is also how it gets home once its borrower has lost the room or the right.
+    /// A borrowed speaker stays where it is. This is also how it gets home once its borrower has
+    /// lost the room or the right.
     pub(in crate::shard::features::speakers) fn attach_in_house(
         &mut self,
         cx: &mut dyn Context,
@@ -31,6 +32,7 @@ impl Speakers {
             let login = new_speaker(cx, owner, device, &unnamed, 0)?.name;
             new.name = device_label(&format!("{login} {}", attach.name));
         }
+
         new.house = House::id_for(owner, &new.name);
         let known = self.house.get(&new.house).cloned();
         let is_same_run = known.as_ref().is_some_and(|it| it.run == new.id && it.device == device);
@@ -46,6 +48,7 @@ impl Speakers {
         if self.speakers_of(owner).get(&new.id).is_some_and(|listed| listed.is_borrowed) {
             return Err(Rejection::other(ErrorCode::Invalid, "another speaker has this id"));
         }
+
         self.speakers_with(owner, new.clone())?;
         match known {
             Some(record) if is_same_run && record.loan.is_some() => {
@@ -55,6 +58,7 @@ impl Speakers {
             Some(_) => {}
             None => self.make_space_in_house(owner)?,
         }
+
         let mut record = StoredHouseSpeaker {
             id: new.house.clone(),
             owner: owner.to_wire(),
@@ -73,6 +77,7 @@ impl Speakers {
             account.expect_mut(&attach.speaker)?.house = house;
             self.store_speakers(cx, owner, account, &Kind::Attach(attach.clone()), edit);
         }
+
         record.before_loan = None;
         self.put_house(record);
         // The cap may have silenced a speaker that this one's owner has borrowed.
@@ -98,6 +103,7 @@ impl Speakers {
                 row
             }
         };
+
         // A bridge whose own room was closed makes the next one its own.
         if row.room == record.bridged_room || cx.entered_room(Some(owner), &row.room).is_err() {
             row.leave_room(edit.now_ms());
@@ -106,7 +112,8 @@ impl Speakers {
         self.store_moved(cx, owner, account, edit);
     }
 
-    /// A new run replaces the last one. That stays an ordinary speaker of its owner, since it may still be alive.
+    /// A new run replaces the last one. That stays an ordinary speaker of its owner, since it may
+    /// still be alive.
     fn end_speaker_run(
         &mut self,
         cx: &mut dyn Context,

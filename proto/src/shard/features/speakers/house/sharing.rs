@@ -34,6 +34,7 @@ impl Speakers {
             let message = "only its owner decides who may use this speaker";
             return Err(Rejection::other(ErrorCode::NotAllowed, message));
         }
+
         record.invites.retain(|id| is_open_to_register(cx, id, edit.times));
         match (person, invite) {
             (None, None) if share.withdraw => {
@@ -48,6 +49,7 @@ impl Speakers {
             (None, Some(_)) => add_speaker_invite(cx, &mut record, &share.invite, edit.times)?,
             _ => return Err(Malformed::Missing("either an account or an invite").into()),
         }
+
         let holder = record.holder();
         if record.users().any(|user| user == holder) {
             self.put_house(record);
@@ -77,7 +79,8 @@ impl Speakers {
         }
     }
 
-    /// Erases a forgotten person's speakers, shares and loans. Returns the events of personal rooms that lose their sound.
+    /// Erases a forgotten person's speakers, shares and loans. Returns the events of personal rooms
+    /// that lose their sound.
     pub(in crate::shard) fn forget(
         &mut self,
         cx: &mut dyn Context,

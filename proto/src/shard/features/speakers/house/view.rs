@@ -13,7 +13,8 @@ use crate::wire::v1::{HouseSpeaker, Speaker, SpeakerList, Takeover};
 const TAKEOVER_SHOWN_MS: i64 = 3_600_000;
 
 impl Speakers {
-    /// The list for one running speaker, which asks with its own login. Of its borrower's list it gets only what a hand-off needs.
+    /// The list for one running speaker, which asks with its own login. Of its borrower's list it
+    /// gets only what a hand-off needs.
     #[doc(hidden)]
     pub fn speaker_list_for(
         &self,
@@ -28,6 +29,7 @@ impl Speakers {
         else {
             return self.speaker_list_with(core, person, run);
         };
+
         let whole = self.speaker_list_with(core, record.holder(), "");
         let peers = whole.speakers.iter().filter(|it| it.sounds && it.room == row.room);
         let peers = peers.filter(|it| it.id != row.id).map(|it| Speaker {
@@ -36,6 +38,7 @@ impl Speakers {
             delay_ms: it.delay_ms,
             ..Default::default()
         });
+
         let mut list = SpeakerList {
             revision: whole.revision,
             speakers: peers.chain([row.clone()]).collect(),
@@ -92,8 +95,9 @@ impl Speakers {
         let is_member = |room: &&Room| {
             core.people.get(viewer).is_some_and(|it| room.member_role(&it.author).is_some())
         };
+
         let shown_room = room.filter(|room| is_holder || is_member(room));
-        let users = record.users().skip(1).filter(|_| is_own);
+        let users = record.users().skip(1).map(|user| speaker_user_name(core, user));
         HouseSpeaker {
             id: record.id.clone(),
             name: record.name.clone(),
@@ -109,7 +113,7 @@ impl Speakers {
             room: shown_room.map(|room| room.code().to_string()).unwrap_or_default(),
             volume: row.map_or(0, |row| row.volume),
             muted: row.is_some_and(|row| row.muted),
-            shared_with: users.map(|user| speaker_user_name(core, user)).collect(),
+            shared_with: if is_own { users.collect() } else { Vec::new() },
         }
     }
 }
