@@ -1,78 +1,58 @@
 //! What each command does. Each takes what it needs and says how it ended.
 
-pub mod add;
 mod bridge;
 pub(crate) mod calibrate;
-mod catalog;
-mod certs;
 mod cluster;
-mod decade;
 mod downloads;
-mod dry_run;
-mod edit;
-mod export;
-mod file_failures;
 mod host;
-mod hosted;
-mod items;
-mod key;
 mod library;
 mod listening;
 mod live;
-mod look;
-mod once;
-mod order;
 mod party;
 mod people;
-mod play;
+mod playback;
 mod playlists;
+mod plays;
 mod podcasts;
-mod preparation;
-mod progress;
-mod prompt;
-mod queue;
-mod radio;
-mod remarks;
-mod remove;
-mod reorder;
-mod repeat;
+pub(crate) mod queue;
+mod recommendations;
 mod rooms;
-mod rules;
-mod schedule;
-mod scrobble;
-mod search;
+pub(crate) mod schedules;
+mod scrobbling;
 mod shell;
+mod speakers;
 mod stations;
-mod titles;
-mod wait;
 
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
-use jam_proto::room::{Room, Sounding};
-use jam_proto::time::SharedTime;
-use jam_proto::wire::v1 as wire;
-use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use tokio::time::timeout;
 
-use crate::cli::hints::RoomHint;
-use crate::cli::target::Target;
-use crate::cli::{AnyVerb, Options, Verb};
-use crate::error::{Failure, malformed};
+use self::library::search;
+use self::playback::{keys, play, repeat};
+use self::queue::add::files;
+use self::queue::{export, listing, remove, titles};
+use self::rooms::{settings, status, wait};
+use self::speakers::outputs;
+use crate::common::edit::Editor;
+use crate::common::order_editor;
+use crate::common::view::View;
+use crate::error::Failure;
 use crate::join::{Commands, Identity, join_as};
 use crate::listener::speaker::Start;
+use crate::options::hints::RoomHint;
+use crate::options::target::Target;
+use crate::options::{AnyVerb, Options, Verb};
 use crate::print::output::Output;
 use crate::print::text;
-use edit::Editor;
 
 fn for_join() -> Commands {
     Commands {
-        keys: key::edits,
-        submit: key::submit,
+        keys: keys::edits,
+        submit: keys::submit,
         run: |options, verb| run_any(options, verb, options.output()).boxed_local(),
     }
 }
@@ -120,7 +100,7 @@ async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), 
         AnyVerb::AppPassword { verb } => {
             Box::pin(people::app_passwords::run(&typed.logged_in(), verb)).await
         }
-        AnyVerb::Scrobble { verb } => scrobble::run(&typed.logged_in(), verb).boxed_local().await,
+        AnyVerb::Scrobble { verb } => scrobbling::run(&typed.logged_in(), verb).boxed_local().await,
         AnyVerb::CodeLogin(it) => people::code_login::run(typed, it.device).boxed_local().await,
         AnyVerb::RemoveMachine(it) => {
             cluster::members::remove_machine(&typed.logged_in(), &it.machine, it.force, output)
@@ -134,7 +114,7 @@ async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), 
         AnyVerb::Machines(verb) => cluster::run_machines(&typed.logged_in(), verb, output).await,
         AnyVerb::Offline(verb) => downloads::run(&typed.logged_in(), verb).boxed_local().await,
         AnyVerb::Core(verb) => run(typed, verb, output).await,
-        AnyVerb::AddItems(args) => add::add(&typed.logged_in(), args, output).boxed_local().await,
+        AnyVerb::AddItems(args) => files::add(&typed.logged_in(), args, output).boxed_local().await,
         AnyVerb::PlayItems(args) => {
             play::play_items(&typed.logged_in(), args, output).boxed_local().await
         }
@@ -142,7 +122,7 @@ async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), 
         AnyVerb::Order(mut verb) => {
             let options = typed.logged_in();
             titles::resolve_in(&options, &mut verb).boxed_local().await?;
-            reorder::run(&options, verb, output).boxed_local().await
+            order_editor::run(&options, verb, output).boxed_local().await
         }
         AnyVerb::Podcast(args) => podcasts::run(&typed.logged_in(), args).boxed_local().await,
         AnyVerb::Station(args) => {
@@ -152,10 +132,12 @@ async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), 
             Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
         }
         AnyVerb::Schedule(verb) => {
-            schedule::run(&typed.logged_in(), verb, output).boxed_local().await
+            schedules::run(&typed.logged_in(), verb, output).boxed_local().await
         }
         AnyVerb::Party(verb) => party::run(&typed.logged_in(), verb, output).boxed_local().await,
-        AnyVerb::Radio(verb) => Box::pin(radio::run(&typed.logged_in(), verb, output)).await,
+        AnyVerb::Radio(verb) => {
+            Box::pin(recommendations::run(&typed.logged_in(), verb, output)).await
+        }
         AnyVerb::Search(args) => {
             search::search(&typed.logged_in(), &args, output).boxed_local().await
         }
@@ -172,24 +154,24 @@ pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), 
     };
     match verb {
         Verb::Person(verb) => people::run(typed, verb).await,
-        Verb::Rule(verb) => rules::run(options, verb, output).await,
-        Verb::Create { name } => rooms::create(options, &name, output).await,
-        Verb::Rooms(args) => rooms::list(options, &args, output).await,
-        Verb::Add(args) => add::add(options, args.into(), output).boxed_local().await,
+        Verb::Rule(verb) => settings::run(options, verb, output).await,
+        Verb::Create { name } => status::create(options, &name, output).await,
+        Verb::Rooms(args) => status::list(options, &args, output).await,
+        Verb::Add(args) => files::add(options, args.into(), output).boxed_local().await,
         Verb::Remove { words } => remove::remove(options, &words, output).boxed_local().await,
         Verb::Join(args) => {
             let identity = Identity::new(speaker_name(options, "jam join"), Start::Sounding);
             join_as(options, None, &args, identity, for_join(), output).await
         }
-        Verb::Outputs { host } => crate::join::outputs(options, host.as_deref(), output),
+        Verb::Outputs { host } => outputs::outputs(options, host.as_deref(), output),
         Verb::Calibrate(args) => crate::commands::calibrate::run(options, args, output).await,
         Verb::Cluster(verb) => cluster::run(options, verb, output).await,
         Verb::Completions { shell } => shell::completions(shell),
         Verb::Man { command } => shell::manual(command.as_deref()),
-        Verb::Use(room) => rooms::set_default(options, room.word(), output).await,
-        Verb::Status(args) => rooms::status(options, &args, output).await,
-        Verb::Queue(args) => queue::queue(options, &args, output).await,
-        Verb::History(args) => queue::history(options, &args, output).await,
+        Verb::Use(room) => status::set_default(options, room.word(), output).await,
+        Verb::Status(args) => status::status(options, &args, output).await,
+        Verb::Queue(args) => listing::queue(options, &args, output).await,
+        Verb::History(args) => listing::history(options, &args, output).await,
         Verb::Wait(args) => wait::wait(options, &args, output).await,
         Verb::Rename { room, name } => {
             Editor::open(options, room.word(), output).await?.rename(name).await
@@ -235,71 +217,4 @@ pub fn queue_within(options: &Options, limit: Duration) -> Option<Vec<(EntryId, 
     let looked: Result<_, Failure> =
         runtime.block_on(async { timeout(limit, looking).await }).ok()?;
     looked.ok()
-}
-
-/// A room as the leader knows it now, or as one node has it.
-struct View {
-    room: Room,
-    reply: wire::StatusReply,
-}
-
-impl View {
-    async fn of(target: &mut Target) -> Result<Self, Failure> {
-        Self::read(target, false).await
-    }
-
-    /// From a room that is followed here.
-    fn at(room: &Room, now: SharedTime) -> Self {
-        let reply = wire::StatusReply { shared_time: now.0, ..Default::default() };
-        Self { room: room.clone(), reply }
-    }
-
-    /// `is_stale`: from what the node has that answers, which asks no other one.
-    async fn read(target: &mut Target, is_stale: bool) -> Result<Self, Failure> {
-        let code = target.room.as_str();
-        let reply = target
-            .cluster
-            .ask("the room's status", async |door, _| {
-                let request = wire::StatusRequest { room: code.to_owned() };
-                match is_stale {
-                    true => door.rooms().stale_status(request).await,
-                    false => door.rooms().status(request).await,
-                }
-            })
-            .await?;
-        let snapshot = reply.room.as_ref().ok_or_else(|| malformed("a status without a room"))?;
-        let room = Room::from_wire(snapshot).map_err(malformed)?;
-        target.used(Some(room.name()));
-        Ok(Self { room, reply })
-    }
-
-    fn now(&self) -> SharedTime {
-        SharedTime(self.reply.shared_time)
-    }
-
-    /// Now, or the moment ahead at which all that was acknowledged will have taken effect: a song that was
-    /// added just now is in the queue, and `play` names it.
-    fn settled(&self) -> SharedTime {
-        self.now().max(self.room.last_effective())
-    }
-
-    /// The current song, for every command.
-    fn current(&self) -> Sounding {
-        self.room.current_at(self.now())
-    }
-}
-
-fn entry_json(entry: &Entry) -> Value {
-    json!({
-        "entry": entry.id.0,
-        "track": entry.track.to_string(),
-        "title": entry.title,
-        "artist": entry.artist,
-        "frames": entry.frames,
-        "sample_rate": entry.sample_rate,
-        "added_by": entry.added_by.name(),
-        "added_by_id": text::id(&entry.added_by),
-        "album": entry.album,
-        "gain_millibels": entry.gain.0,
-    })
 }

@@ -8,11 +8,11 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use jam_world::World;
 
-use crate::cli::volume::VolumeSource;
 use crate::error::Failure;
+use crate::options::volume::VolumeSource;
 use crate::print::output::Output;
 use crate::surroundings::Simulated;
-use crate::{cli, commands};
+use crate::{commands, options};
 
 /// One run of `jam`. Its output can be read while it runs.
 #[derive(Clone)]
@@ -48,7 +48,7 @@ impl Invocation {
 }
 
 async fn run_command(arguments: &[String]) -> u8 {
-    let (options, verb) = match cli::read_arguments(arguments) {
+    let (options, verb) = match options::read_arguments(arguments) {
         Ok(read) => read,
         Err(failure) => {
             let is_json = arguments.iter().any(|argument| argument == "--json");

@@ -41,8 +41,9 @@
 //! | --- | --- |
 //! | `in_process` | Runs commands inside a test |
 //! | `commands` | What each command does |
+//! | `common` | What the commands share |
 //! | `join` | The terminal of `jam join` |
-//! | `cli` | Flags, arguments and the config file |
+//! | `options` | Flags, arguments and the config file |
 //! | `listener` | Follows a room and its clock, and drives the player |
 //! | `offline` | Encrypted downloads, their lease and their plays |
 //! | `songs` | Uploads, downloads and the cache |
@@ -54,8 +55,8 @@
 //! | `surroundings` | The machine and the standard streams of a command |
 
 pub mod audio;
-pub mod cli;
 mod commands;
+mod common;
 mod compat;
 pub mod error;
 mod held_file;
@@ -65,12 +66,14 @@ mod join;
 pub mod listener;
 pub mod net;
 mod offline;
+pub mod options;
 pub mod print;
 pub mod songs;
 mod surroundings;
 
 #[doc(hidden)]
 pub use compat::*;
+pub use options as cli;
 
 use std::process::ExitCode;
 

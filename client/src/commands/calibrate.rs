@@ -18,19 +18,19 @@ use serde_json::json;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep};
 
+use self::clicks::Clicks;
+use self::microphone::{LISTEN_S, Microphone, NotHeard};
 use crate::audio::{
     AudioError, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, Trims, find_output,
     open_host,
 };
-use crate::cli::{CalibrateArgs, Options};
 use crate::error::Failure;
 use crate::listener::clock::{Clock, ClockConfig};
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::{News, Reporter};
+use crate::options::{CalibrateArgs, Options};
 use crate::print::output::Output;
 use crate::print::text;
-use clicks::Clicks;
-use microphone::{LISTEN_S, Microphone, NotHeard};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Until the clicks are in place.

@@ -1,6 +1,7 @@
 //! For operators.
 
 pub(super) mod backup;
+mod certs;
 mod check;
 pub(super) mod download;
 mod invite;
@@ -16,11 +17,10 @@ use jam_proto::ids::TrackId;
 use jam_proto::wire::v1 as wire;
 use serde_json::{Value, json};
 
-use super::certs;
-use super::look::unanswered;
-use crate::cli::{BackupKeys, ClusterVerb, MachinesVerb, Options};
+use crate::common::look::unanswered;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
+use crate::options::{BackupKeys, ClusterVerb, MachinesVerb, Options};
 use crate::print::output::Output;
 use crate::print::text;
 

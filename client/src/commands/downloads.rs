@@ -1,6 +1,6 @@
 //! `jam download`, `jam downloads` and `jam listen --offline`.
 
-mod listen;
+pub(super) mod listen;
 mod update;
 
 use std::convert::Infallible;
@@ -13,12 +13,12 @@ use jam_proto::wire::v1::offline_client::OfflineClient;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::cli::{DownloadsVerb, OfflineVerb, Options};
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::offline::ledger::Ledger;
 use crate::offline::lists::{List, Lists};
 use crate::offline::store::Store;
+use crate::options::{DownloadsVerb, OfflineVerb, Options};
 use crate::print::dates::day;
 use crate::print::text;
 pub(super) use listen::listen;

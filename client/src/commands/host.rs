@@ -44,9 +44,9 @@ use self::node::Node;
 use self::player::{Player, Stop};
 use self::sources::Sources;
 use crate::audio::OutputSpec;
-use crate::cli::{HostArgs, Options, hosts};
 use crate::error::Failure;
 use crate::join::signals::EndSignals;
+use crate::options::{HostArgs, Options, hosts};
 
 pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failure> {
     args.validate()?;

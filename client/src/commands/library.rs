@@ -4,15 +4,14 @@ mod browse;
 mod keep;
 mod lyrics;
 mod manage;
-pub(super) mod open_sources;
 pub(super) mod regions;
-pub(super) mod room;
-pub(super) mod settings;
+pub(super) mod search;
 mod status;
 
 pub(super) use self::browse::show_pages;
-use crate::cli::{CatalogVerb, LibraryVerb, Options};
+use crate::common::room_library;
 use crate::error::Failure;
+use crate::options::{CatalogVerb, LibraryVerb, Options};
 use crate::print::output::Output;
 
 pub(super) async fn run(
@@ -36,7 +35,7 @@ pub(super) async fn run(
             LibraryVerb::Remove { ids } => manage::remove(options, &ids, output).await,
             LibraryVerb::Source(args) => manage::source(options, args, output).await,
             LibraryVerb::Budget { size } => manage::budget(options, size, output).await,
-            LibraryVerb::Stop { number } => room::stop(options, number, output).await,
+            LibraryVerb::Stop { number } => room_library::stop(options, number, output).await,
         },
     }
 }

@@ -1,13 +1,10 @@
 //! Personal listening: speakers, history and reports.
 
-mod history;
-mod report;
-mod speakers;
-
-use crate::cli::{ListeningVerb, Options, ReportVerb, RoomArg};
+use super::plays::{self, report};
+use super::{downloads, speakers};
 use crate::error::Failure;
 use crate::join::Commands;
-pub(super) use history::export;
+use crate::options::{ListeningVerb, Options, ReportVerb, RoomArg};
 
 pub(super) async fn run(
     options: &Options,
@@ -20,7 +17,7 @@ pub(super) async fn run(
                 player.join.room = RoomArg::named(format!("{first} {}", words.join(" ")));
             }
             match offline {
-                true => Box::pin(super::downloads::listen(options, &player.join, shuffle)).await,
+                true => Box::pin(downloads::listen(options, &player.join, shuffle)).await,
                 false => speakers::listen(options, player, silent, commands).await,
             }
         }
@@ -28,13 +25,13 @@ pub(super) async fn run(
         ListeningVerb::Speakers { verb: None } => speakers::show(options).await,
         ListeningVerb::Speakers { verb: Some(verb) } => speakers::change(options, verb).await,
         ListeningVerb::Volume { change, on } => speakers::volume(options, change, on).await,
-        ListeningVerb::Recent { room, limit } => history::recent(options, room, limit).await,
+        ListeningVerb::Recent { room, limit } => plays::recent(options, room, limit).await,
         ListeningVerb::Stats { period, limit } => {
-            history::stats(options, period.read(!options.json), limit).await
+            plays::stats(options, period.read(!options.json), limit).await
         }
-        ListeningVerb::Friends => history::friends(options).await,
+        ListeningVerb::Friends => plays::friends(options).await,
         ListeningVerb::Privacy { setting, value } => {
-            history::privacy(options, setting.zip(value)).await
+            plays::privacy(options, setting.zip(value)).await
         }
         ListeningVerb::Report(ReportVerb::Plays(args)) => report::plays(options, args).await,
     }

@@ -19,17 +19,18 @@ use jam_sender::Sender;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use super::{View, once};
-use crate::cli::target::Target;
-use crate::cli::{LiveAction, LiveArgs, LiveSource, Options};
+use self::follow::{Ending, FollowedRoom};
+use self::push::Pusher;
+use self::send::SharedClock;
+use self::source::Source;
+use super::View;
+use crate::common::once;
 use crate::error::Failure;
 use crate::join::signals::EndSignals;
+use crate::options::target::Target;
+use crate::options::{LiveAction, LiveArgs, LiveSource, Options};
 use crate::print::output::Output;
 use crate::print::text;
-use follow::{Ending, FollowedRoom};
-use push::Pusher;
-use send::SharedClock;
-use source::Source;
 
 /// How long `jam live URL` waits to tell whether the station plays.
 const STATION_TIMEOUT: Duration = Duration::from_secs(12);

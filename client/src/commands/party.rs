@@ -6,10 +6,10 @@ use jam_proto::wire::v1::party_client::PartyClient;
 use jam_proto::wire::v1::playlists_client::PlaylistsClient;
 use serde_json::json;
 
-use super::once;
-use crate::cli::target::Target;
-use crate::cli::{Options, PartyVerb};
+use crate::common::once;
 use crate::error::Failure;
+use crate::options::target::Target;
+use crate::options::{Options, PartyVerb};
 use crate::print::output::{Output, unwritten};
 use crate::print::{rows, text};
 

@@ -10,8 +10,8 @@ mod export;
 pub(super) mod invites;
 mod others;
 
-use crate::cli::{DevicesVerb, InvitesVerb, MeVerb, Options, PeopleVerb, PersonVerb};
 use crate::error::Failure;
+use crate::options::{DevicesVerb, InvitesVerb, MeVerb, Options, PeopleVerb, PersonVerb};
 pub(super) use admit::follow_link;
 
 /// `typed` is without a login yet: a link may lead to another cluster than the last login's.

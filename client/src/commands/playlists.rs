@@ -16,9 +16,9 @@ use jam_proto::wire::v1::ChangePlaylistRequest;
 
 use self::service::Service;
 pub(super) use self::show::add_to_export;
-use super::once::RequestId;
-use crate::cli::{CollectionVerb, Options, PlaylistVerb};
+use crate::common::once::RequestId;
 use crate::error::Failure;
+use crate::options::{CollectionVerb, Options, PlaylistVerb};
 use crate::print::output::Output;
 
 pub(super) async fn run(

@@ -21,8 +21,8 @@ pub(super) use self::feeds::keep_refreshing;
 pub(super) use self::search::Episodes;
 use self::service::Service;
 pub(super) use self::store::Store;
-use crate::cli::{Options, PodcastArgs, PodcastVerb};
 use crate::error::Failure;
+use crate::options::{Options, PodcastArgs, PodcastVerb};
 
 pub(super) async fn run(options: &Options, args: PodcastArgs) -> Result<(), Failure> {
     let verb = args.verb.unwrap_or(PodcastVerb::List { limit: None });

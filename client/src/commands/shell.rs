@@ -6,8 +6,8 @@ use clap::Command;
 use clap_complete::env::Shells;
 use clap_mangen::Man;
 
-use crate::cli::{self, Shell};
 use crate::error::Failure;
+use crate::options::{self, Shell};
 
 /// The variable by which a shell asks for completions; the library's own.
 const VARIABLE: &str = "COMPLETE";
@@ -41,7 +41,7 @@ pub(super) fn completions(shell: Shell) -> Result<(), Failure> {
 }
 
 pub(super) fn manual(command: Option<&str>) -> Result<(), Failure> {
-    let mut jam = jam_cli::with_rules(cli::command());
+    let mut jam = jam_cli::with_rules(options::command());
     // Each subcommand then knows its whole name, and the options that all have.
     jam.build();
     let mut command = match command {

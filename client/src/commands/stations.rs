@@ -15,11 +15,11 @@ use jam_proto::wire::v1::live_client::LiveClient;
 use jam_proto::wire::v1::stations_client::StationsClient;
 use serde_json::json;
 
-use super::once;
-use crate::cli::target::Target;
-use crate::cli::{Options, StationArgs, StationVerb};
+use crate::common::once;
 use crate::error::{Failure, malformed};
 use crate::net::connection::ClusterConnection;
+use crate::options::target::Target;
+use crate::options::{Options, StationArgs, StationVerb};
 use crate::print::output::Output;
 use crate::print::text;
 

@@ -12,10 +12,10 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::SubmitReply;
 
 use super::keys::RoomKey;
-use crate::cli::target::Target;
-use crate::cli::{AnyVerb, Options};
 use crate::error::Failure;
 use crate::listener::ListenerSnapshot;
+use crate::options::target::Target;
+use crate::options::{AnyVerb, Options};
 
 /// More keys than this are not waited for: somebody leans on the keyboard.
 const WAITING_MAX: usize = 8;
@@ -25,6 +25,7 @@ pub type Edit<'a> = Box<dyn Fn(Pressed) -> LocalBoxFuture<'a, Result<(), Failure
 
 /// Sends one command until it is settled. The next one may be sent after that.
 pub type Submit<'a> = Box<dyn Fn(Command, Option<Seen>) -> Submitting<'a> + 'a>;
+
 pub type Submitting<'a> = LocalBoxFuture<'a, Result<SubmitReply, Failure>>;
 
 /// Does what a command line says.

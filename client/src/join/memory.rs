@@ -9,9 +9,9 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use crate::audio::Channel;
-use crate::cli::volume::VolumeSource;
-use crate::cli::{Options, channel};
 use crate::error::Failure;
+use crate::options::volume::VolumeSource;
+use crate::options::{Options, channel};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Remembered {

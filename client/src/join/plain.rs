@@ -5,16 +5,15 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
 use super::controls::{Controls, Edit, Pressed, Seen};
-use super::followed;
 use super::keys::{self, Key};
 use super::line::LineView;
 use super::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
-use super::pinned;
 use super::screen::{self, Screen};
 use super::sync::Sync;
-use crate::cli::JoinArgs;
+use super::{followed, pinned};
 use crate::error::Failure;
 use crate::listener::reaction::id_meant_by_skip;
+use crate::options::JoinArgs;
 use crate::print::output::Output;
 
 /// How often the line is drawn.

@@ -33,8 +33,6 @@ mod recommended;
 mod rights;
 mod shelf;
 mod speakers;
-#[cfg(test)]
-mod tests;
 mod theme;
 
 use std::ops::ControlFlow;
@@ -46,24 +44,24 @@ use futures_util::future::{LocalBoxFuture, OptionFuture};
 use ratatui::buffer::Buffer;
 use tokio::time::{Instant, timeout};
 
+use self::action::View;
+use self::desktop::Desktop;
+use self::fetches::Fetches;
+use self::jobs::Jobs;
+use self::keymap::Keymap;
+use self::model::{Effect, Model};
+use self::order::changes::{Outcome, Sender};
+use self::theme::{Depth, Theme};
 use super::controls::{Commands, Seen, Submit, Submitting};
 use super::keys;
 use super::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
 use super::screen::{self, Frame, Screen};
 use super::volume::Volume;
-use crate::cli::target::Target;
-use crate::cli::{JoinArgs, Options, ScreenTables};
 use crate::error::Failure;
 use crate::net::news::News;
+use crate::options::target::Target;
+use crate::options::{JoinArgs, Options, ScreenTables};
 use crate::print::output::Output;
-use action::View;
-use desktop::Desktop;
-use fetches::Fetches;
-use jobs::Jobs;
-use keymap::Keymap;
-use model::{Effect, Model};
-use order::changes::{Outcome, Sender};
-use theme::{Depth, Theme};
 
 /// The least time between two frames. It leaves each key of a keyboard that repeats at 60 Hz a frame of its own.
 const FRAME_GAP: Duration = Duration::from_millis(12);
@@ -339,3 +337,6 @@ fn wanted(event: &Event) -> Option<Option<Event>> {
     let hovers = matches!(event, Event::Mouse(mouse) if mouse.kind == MouseEventKind::Moved);
     (!hovers).then(|| Some(event.clone()))
 }
+
+#[cfg(test)]
+mod tests;

@@ -7,14 +7,16 @@ use jam_proto::wire::v1::{
 };
 use serde_json::{Value, json};
 
-use crate::cli::target::Target;
-use crate::cli::{BridgeDeviceVerb, BridgeVerb, Options};
+use crate::common::view::View;
 use crate::error::Failure;
 use crate::listener::speaker::request_id;
+use crate::options::target::Target;
+use crate::options::{BridgeDeviceVerb, BridgeVerb, Options};
 use crate::print::output::Output;
 use crate::print::text;
 
 type Row<'a> = (&'a Bridge, &'a BridgeDevice);
+
 /// A device, the action and its value.
 type Action<'a> = (Row<'a>, &'static str, i32);
 
@@ -35,7 +37,7 @@ pub(super) async fn run(
         })
         .await?;
     if list.bridges.is_empty() {
-        let room = super::View::of(&mut target).await?.room;
+        let room = View::of(&mut target).await?.room;
         return Err(invalid(&format!(
             "'{}' has no bridge that you control; name another room with --room, or start `jam bridge`",
             room.name()

@@ -12,9 +12,9 @@ use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::devices;
-use crate::cli::Options;
 use crate::join::screen;
 use crate::listener::bridge_link::device_to_wire;
+use crate::options::Options;
 use crate::print::text;
 
 const ADDRESS_INTERVAL: Duration = Duration::from_secs(5);

@@ -18,8 +18,8 @@ use serde_json::{Value, json};
 
 use self::encryption::{PublicKey, SecretKeys, is_encrypted};
 use super::download;
-use crate::cli::{BackupArgs, BackupKeys, BackupPlace, BackupVerb, Options};
 use crate::error::Failure;
+use crate::options::{BackupArgs, BackupKeys, BackupPlace, BackupVerb, Options};
 use crate::print::output::Output;
 use crate::print::text::{self, count};
 

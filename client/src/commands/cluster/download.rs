@@ -9,10 +9,10 @@ use jam_proto::wire::v1::{BackupPiece, BackupSongsRequest, BackupStateRequest};
 use tokio::time::timeout;
 use tonic::Streaming;
 
-use crate::cli::Options;
 use crate::error::call_error::CallError;
 use crate::error::{Failure, malformed};
 use crate::net::connection::ClusterConnection;
+use crate::options::Options;
 use crate::print::text;
 
 /// Their hashes take half of what a request may have.

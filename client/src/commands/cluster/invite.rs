@@ -9,9 +9,9 @@ use jam_proto::wire::v1::InviteMachineRequest;
 use serde_json::json;
 
 use super::party;
-use crate::cli::Options;
-use crate::cli::target::Target;
 use crate::error::Failure;
+use crate::options::Options;
+use crate::options::target::Target;
 use crate::print::output::Output;
 use crate::print::text;
 

@@ -9,9 +9,9 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::survey::Survey;
-use crate::cli::Options;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::text::{clean, count};
 

@@ -4,8 +4,8 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::InviteMachineRequest;
 
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::options::Options;
 
 pub(super) fn append(token: &str, room: &RoomCode) -> String {
     format!("{token}.{room}")

@@ -10,9 +10,9 @@ use jam_proto::wire::v1::NodeReport;
 
 use super::survey::Survey;
 use super::{backup, download};
-use crate::cli::Options;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::text::count;
 

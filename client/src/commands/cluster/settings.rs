@@ -5,9 +5,9 @@ use std::time::Duration;
 use jam_proto::wire::v1::{ClusterSettingState, ClusterSettingsRequest};
 use serde_json::{Value, json};
 
-use crate::cli::Options;
 use crate::error::Failure;
 use crate::net::connection::NodeClient;
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::text;
 

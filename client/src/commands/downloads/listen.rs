@@ -10,12 +10,12 @@ use rand::seq::SliceRandom;
 use tokio::time::{sleep, timeout};
 
 use super::{day, no_downloads, try_contact};
-use crate::cli::{JoinArgs, Options};
 use crate::error::Failure;
 use crate::offline::ledger::Ledger;
 use crate::offline::lists::{ListedSong, Lists};
 use crate::offline::source::Downloaded;
 use crate::offline::store::Store;
+use crate::options::{JoinArgs, Options};
 use crate::print::text;
 
 const CONTACT_INTERVAL: Duration = Duration::from_secs(60);

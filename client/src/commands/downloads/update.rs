@@ -12,14 +12,14 @@ use jam_proto::wire::v1::{DownloadRequest, Row};
 use serde_json::json;
 
 use super::{NONE, lock, renew, summary};
-use crate::cli::{DownloadArgs, Options};
-use crate::commands::catalog::{Catalog, is_id};
 use crate::commands::podcasts::Episodes;
+use crate::common::catalog::{Catalog, is_id};
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::offline::fetch::Fetch;
 use crate::offline::lists::{List, ListedSong, Lists};
 use crate::offline::store::Store;
+use crate::options::{DownloadArgs, Options};
 use crate::print::output::{Capture, error_json};
 use crate::print::text;
 

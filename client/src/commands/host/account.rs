@@ -10,11 +10,11 @@ use jam_world::World;
 use serde_json::json;
 
 use super::folder::{Folder, PASSWORD, unusable};
-use crate::cli::Options;
 use crate::commands::people::calls::{ask, change};
 use crate::error::Failure;
 use crate::net::connection::ask_as_stranger;
 use crate::net::login::{Login, Saved};
+use crate::options::Options;
 
 /// The name of this machine's login.
 pub(super) const DEVICE: &str = "jam host";

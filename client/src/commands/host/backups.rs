@@ -21,13 +21,13 @@ use tokio::time::{Instant, sleep};
 
 use super::backup_thread::{cannot_run, on_thread};
 use super::folder::{BACKUPS, BACKUPS_KEPT, NODE, unusable};
-use super::second_folder::Copier;
-use super::{banner, quorum, second_folder, swap};
-use crate::cli::Options;
+use super::second_folder::{self, Copier};
+use super::{banner, quorum, swap};
 use crate::commands::cluster::backup::attachments::{irreplaceable, songs_of, subscriptions_of};
 use crate::commands::cluster::download;
 use crate::commands::podcasts::Subscriptions;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::print::text;
 
 /// The music starts first.

@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 
 use super::account;
 use super::party::{Link, Party};
-use crate::cli::Options;
 use crate::commands::people::invites::qr_code;
 use crate::error::Failure;
 use crate::join::{pinned, screen};
 use crate::net::reachable;
+use crate::options::Options;
 
 const UNENCRYPTED: &str = "The link is not encrypted: use it only on a network that you trust.";
 const LOGIN_LINK: &str = "login-link";

@@ -11,8 +11,8 @@ use jam_proto::wire::v1::{ConfigureLibraryRequest, ShowFailoverReply, SourceStat
 
 use super::folder::{Folder, State};
 use super::{banner, music, quorum};
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::print::text;
 
 /// What this machine knows when it decides.

@@ -11,8 +11,8 @@ use jam_proto::error_code::ErrorCode;
 
 use super::folder::{NODE, STATE, State, read_state, unusable};
 use super::swap::NEXT;
-use crate::cli::{HostArgs, Options, home_folder, hosts};
 use crate::error::Failure;
+use crate::options::{HostArgs, Options, home_folder, hosts};
 
 pub(super) const FOUNDED: &str = hosts::FOUNDED;
 /// Each one beyond the first takes a recovery of somebody else's party.

@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::copying_record::Record;
-use crate::cli::HostArgs;
-pub(super) use crate::commands::hosted::folders::STATE;
+pub(super) use crate::common::hosted::folders::STATE;
 use crate::error::Failure;
+use crate::options::HostArgs;
 
 pub(super) const BACKUPS: &str = "backups";
 /// How many daily backups stay.

@@ -7,8 +7,8 @@ use jam_proto::wire::v1::BackupHead;
 
 use super::folder::{Folder, unusable};
 use super::{banner, swap};
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::print::text;
 
 /// Names the host in the state from which the node is about to found its cluster.

@@ -8,8 +8,8 @@ use tokio::time::timeout;
 
 use super::folder::Folder;
 use super::{banner, copying, quorum};
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::print::text;
 
 /// Enough polls for a new machine's sources to appear, and for a stall of the Wi-Fi to pass.

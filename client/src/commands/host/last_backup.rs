@@ -15,9 +15,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::second_folder::{Copied, Copier};
 use super::{backups, banner};
-use crate::cli::Options;
 use crate::error::Failure;
 use crate::join::signals::EndSignals;
+use crate::options::Options;
 use crate::print::text;
 
 /// A copy that ends within this time needs no words, even for a user in a hurry.

@@ -12,9 +12,9 @@ use tokio::time::sleep;
 
 use super::folder::{Folder, unusable};
 use super::{prompt, quorum, swap};
-use crate::cli::{HostArgs, Options};
 use crate::commands::people::invites;
 use crate::error::Failure;
+use crate::options::{HostArgs, Options};
 use crate::print::dates;
 
 /// Holds a cluster's id and a time in seconds since 1970. The node has every change that was acknowledged before that time.

@@ -10,12 +10,12 @@ use tokio::time::sleep;
 
 use super::banner;
 use super::party::Party;
-use crate::cli::Options;
-use crate::cli::target::Target;
 use crate::commands::View;
 use crate::error::Failure;
 use crate::listener::speaker::request_id;
 use crate::net::connection::ClusterConnection;
+use crate::options::Options;
+use crate::options::target::Target;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 

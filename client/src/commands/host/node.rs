@@ -16,9 +16,9 @@ use tokio::time::{sleep, timeout};
 
 use super::folder::{Folder, unusable};
 use super::sources::Sources;
-use crate::cli::{HostArgs, Options, Servers, TlsArgs, hosts};
 use crate::error::Failure;
 use crate::net::login::Saved;
+use crate::options::{HostArgs, Options, Servers, TlsArgs, hosts};
 use crate::print::text;
 
 pub(super) const LOG: &str = "jamd.log";

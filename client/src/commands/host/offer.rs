@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use jam_world::system;
 
 use super::{folder, prompt, sources};
-use crate::cli::{HostArgs, Options, double_click};
 use crate::error::Failure;
+use crate::options::{HostArgs, Options, double_click};
 use crate::print::text;
 
 /// A script may run at a terminal with nobody to answer.
@@ -59,7 +59,8 @@ fn ask(found: Option<&Path>, mut is_present: bool) -> Option<PathBuf> {
 
 /// Some terminals escape a dropped path with backslashes, which may also be part of a path.
 fn typed_folder(answer: &str) -> Result<PathBuf, Failure> {
-    let validate = |path: &str| sources::validate(Path::new(&crate::cli::at_home(path.to_owned())));
+    let validate =
+        |path: &str| sources::validate(Path::new(&crate::options::at_home(path.to_owned())));
     validate(answer).or_else(|failure| match shlex::split(answer).as_deref() {
         Some([unescaped]) => validate(unescaped).map_err(|_| failure),
         _ => Err(failure),

@@ -16,13 +16,13 @@ use tokio::time::{Instant, sleep};
 
 use super::account::{self, OWN_INVITE_LIFETIME};
 use super::folder::Folder;
-use crate::cli::target::Target;
-use crate::cli::{HostArgs, Options};
-use crate::commands::edit::Editor;
 use crate::commands::people::{calls, invites};
 use crate::commands::{View, cluster};
+use crate::common::edit::Editor;
 use crate::error::Failure;
 use crate::net::invite_link;
+use crate::options::target::Target;
+use crate::options::{HostArgs, Options};
 use crate::print::output::Output;
 
 const LINK_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -31,6 +31,7 @@ const LINK_USES: u32 = 1000;
 /// In a new room, no guest can take over the evening.
 const SETTINGS: [Setting; 2] =
     [Setting::Switch(Switch::FairTurns, true), Setting::Waiting(Some(10))];
+
 const SLOW_POLL: Duration = Duration::from_millis(500);
 /// How long a node gets to advertise a new address.
 const READDRESS_TIMEOUT: Duration = Duration::from_secs(5);

@@ -17,11 +17,11 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::folder::Folder;
 use super::party::{Link, Party};
 use super::{banner, music, next_party, node, quorum, schedule, speakers, watch};
-use crate::cli::{HostArgs, JoinArgs, Options, RoomArg};
 use crate::commands::{for_join, podcasts};
 use crate::error::Failure;
 use crate::join::signals::EndSignals;
 use crate::join::{Identity, join_as};
+use crate::options::{HostArgs, JoinArgs, Options, RoomArg};
 
 /// How long the player gets to close its device and restore the terminal.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);

@@ -11,9 +11,9 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::banner;
-use crate::cli::{OnQuit, Options};
 use crate::error::Failure;
 use crate::join::keys;
+use crate::options::{OnQuit, Options};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The player's thread reads keys for up to 250 ms after the player has ended.

@@ -10,12 +10,12 @@ use tokio::time::timeout;
 use super::folder::Folder;
 use super::last_backup::LastBackup;
 use super::{account, banner, friends, node, prompt, quorum};
-use crate::cli::target::Target;
-use crate::cli::{HostArgs, OnQuit, Options};
 use crate::commands::View;
-use crate::commands::edit::Editor;
+use crate::common::edit::Editor;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
+use crate::options::target::Target;
+use crate::options::{HostArgs, OnQuit, Options};
 use crate::print::output::Output;
 use crate::print::text;
 

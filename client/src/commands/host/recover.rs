@@ -15,9 +15,9 @@ use super::logins::{self, Logins};
 use super::node::{self, Node};
 use super::sources::Sources;
 use super::{banner, defaults, prompt, quorum, swap, takeover};
-use crate::cli::{HostArgs, Options};
 use crate::commands::cluster::recover::last_state;
 use crate::error::Failure;
+use crate::options::{HostArgs, Options};
 use crate::print::text;
 
 /// A node that has just started gets this long to find the others.

@@ -13,8 +13,8 @@ use super::folder::{Folder, NODE, SUBSONIC_PASSWORD, State, read_state};
 use super::node::Node;
 use super::sources::Sources;
 use super::{banner, defaults, swap};
-use crate::cli::{HostArgs, Options};
 use crate::error::Failure;
+use crate::options::{HostArgs, Options};
 use crate::print::text;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

@@ -9,9 +9,9 @@ use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
 use super::party::Party;
-use crate::cli::target::Target;
-use crate::commands::order::read;
+use crate::common::order::read;
 use crate::error::Failure;
+use crate::options::target::Target;
 use crate::print::dates;
 
 const POLL: Duration = Duration::from_millis(200);

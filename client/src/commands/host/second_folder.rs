@@ -27,10 +27,10 @@ pub(super) use self::settings::{check_key, configure, inherit_key};
 use super::backup_thread::on_thread;
 use super::banner;
 use super::folder::{self, BACKUPS};
-use crate::cli::Options;
 use crate::commands::cluster::backup::encryption::PublicKey;
 use crate::commands::cluster::backup::listing::has_encrypted_backups;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::print::text;
 
 const RETRY_PAUSE: Duration = Duration::from_secs(5 * 60);

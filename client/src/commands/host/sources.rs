@@ -12,9 +12,9 @@ use jam_world::system;
 
 use super::folder::{Folder, SUBSONIC_PASSWORD, Server, State};
 use super::subsonic;
-use crate::cli::HostArgs;
-use crate::commands::hosted::folders::MusicFolder;
+use crate::common::hosted::folders::MusicFolder;
 use crate::error::Failure;
+use crate::options::HostArgs;
 use crate::print::text;
 
 /// Of a generated name. With a number, it stays within the node's limit of 64.

@@ -9,10 +9,10 @@ use tokio::time::sleep;
 
 use super::banner;
 use super::party::Party;
-use crate::cli::cache_size;
-use crate::cli::target::Target;
 use crate::commands::bridge;
 use crate::error::Failure;
+use crate::options::cache_size;
+use crate::options::target::Target;
 use crate::songs::disk::CacheLimit;
 
 const RETRY_PAUSE: Duration = Duration::from_secs(3);

@@ -1,13 +1,13 @@
 //! A friend's machine hands back its vote before it sleeps, and takes part again when it wakes.
 
+#[cfg(target_os = "linux")]
+mod logind;
+
 use std::convert::Infallible;
 use std::future::pending;
 
 use super::folder::Folder;
-use crate::cli::Options;
-
-#[cfg(target_os = "linux")]
-mod logind;
+use crate::options::Options;
 
 /// Without logind, a machine that sleeps keeps its vote, like one that has crashed.
 #[cfg_attr(not(target_os = "linux"), allow(unused_variables, reason = "only Linux has logind"))]

@@ -10,9 +10,9 @@ use tokio::time::{Instant, sleep};
 use super::friends::Presence;
 use super::party::{Link, Party};
 use super::{banner, idle_speaker, next_party};
-use crate::cli::Options;
-use crate::commands::View;
+use crate::common::view::View;
 use crate::error::Failure;
+use crate::options::Options;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -75,7 +75,7 @@ impl Watch<'_> {
         }
         let mut is_playing = room.playing;
         if is_playing && room.entries == 0 {
-            let view = crate::commands::View::of(&mut self.party.target().await?).await?;
+            let view = View::of(&mut self.party.target().await?).await?;
             is_playing = view.room.live().is_some();
         }
         let has_begun = is_playing && self.awake.is_none();

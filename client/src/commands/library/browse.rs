@@ -3,10 +3,10 @@
 use jam_proto::library::{Group, GroupKind};
 use jam_proto::wire::v1::{Arrangement, ListRequest, Listing};
 
-use crate::cli::{ListArgs, Options};
-use crate::commands::catalog::{Catalog, PAGE_ROWS};
-use crate::commands::decade::Decade;
+use crate::common::catalog::{Catalog, PAGE_ROWS};
+use crate::common::decade::Decade;
 use crate::error::Failure;
+use crate::options::{ListArgs, Options};
 use crate::print::output::Output;
 use crate::print::rows;
 

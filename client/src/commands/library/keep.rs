@@ -14,12 +14,12 @@ use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::{KeepRequest, Row};
 use jam_world::system;
 
-use crate::cli::Options;
-use crate::commands::catalog::Catalog;
-use crate::commands::file_failures::{ends_all, tell_failed, tell_skipped};
-use crate::commands::progress::{Progress, SongBar};
+use crate::common::catalog::Catalog;
+use crate::common::file_failures::{ends_all, tell_failed, tell_skipped};
+use crate::common::progress::{Progress, SongBar};
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::{rows, text};
 use crate::songs::order::Plan;

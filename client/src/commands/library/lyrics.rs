@@ -6,11 +6,11 @@ use jam_proto::wire::v1::lyrics_client::LyricsClient;
 use jam_proto::wire::v1::{LyricsRequest, Row};
 use serde_json::json;
 
-use crate::cli::Options;
-use crate::cli::target::Target;
 use crate::commands::View;
-use crate::commands::catalog::Catalog;
+use crate::common::catalog::Catalog;
 use crate::error::Failure;
+use crate::options::Options;
+use crate::options::target::Target;
 use crate::print::output::Output;
 use crate::print::{lyrics, text};
 

@@ -11,12 +11,12 @@ use jam_proto::wire::v1::{
 use serde_json::json;
 
 use super::status;
-use crate::cli::{Options, SourceArgs};
-use crate::commands::catalog::{Catalog, is_id};
-use crate::commands::once;
-use crate::commands::prompt::confirm;
+use crate::common::catalog::{Catalog, is_id};
+use crate::common::once;
+use crate::common::prompt::confirm;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
+use crate::options::{Options, SourceArgs};
 use crate::print::output::{Capture, Output};
 use crate::print::text;
 

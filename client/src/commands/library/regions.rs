@@ -6,11 +6,11 @@ use jam_proto::wire::v1::regions_client::RegionsClient;
 use serde_json::{Value, json};
 
 use super::status;
-use crate::cli::target::Target;
-use crate::cli::{Options, RegionArgs};
-use crate::commands::catalog::{Catalog, is_id};
-use crate::commands::once;
+use crate::common::catalog::{Catalog, is_id};
+use crate::common::once;
 use crate::error::Failure;
+use crate::options::target::Target;
+use crate::options::{Options, RegionArgs};
 use crate::print::output::Output;
 use crate::print::text;
 

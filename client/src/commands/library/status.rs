@@ -7,9 +7,9 @@ use jam_proto::wire::v1::sources_client::SourcesClient;
 use jam_proto::wire::v1::{LibraryStatus, LibraryStatusRequest, ScanRequest, SourceStatus};
 use serde_json::json;
 
-use crate::cli::Options;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
+use crate::options::Options;
 use crate::print::output::{Capture, Output};
 use crate::print::text;
 

@@ -13,11 +13,11 @@ use jam_proto::room::Room;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::cli::target::Target;
 use crate::error::Failure;
 use crate::listener::follow::{FollowConfig, Follower, Way};
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::{News, Reporter};
+use crate::options::target::Target;
 
 /// It does not count as a listener. The room is followed only while a method is awaited.
 pub(super) struct FollowedRoom {

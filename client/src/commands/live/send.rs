@@ -14,11 +14,11 @@ use tokio::time::{sleep, timeout};
 
 use super::push::Pusher;
 use crate::audio::ClockView;
-use crate::cli::target::Target;
 use crate::error::Failure;
 use crate::listener::clock::{Clock, ClockConfig};
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::Reporter;
+use crate::options::target::Target;
 
 /// A running estimate of shared time. It goes on while there is no leader.
 pub(super) struct SharedClock {

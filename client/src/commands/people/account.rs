@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 
 use super::calls::{ask, change, is_id, only, person_json, person_text, short, show_all};
 use super::invites;
-use crate::cli::{DeviceArgs, Options};
-use crate::commands::prompt::{Passwords, confirm};
+use crate::common::prompt::{Passwords, confirm};
 use crate::error::Failure;
 use crate::net::login::Login;
+use crate::options::{DeviceArgs, Options};
 use crate::print::dates::zoned;
 use crate::print::text;
 
@@ -35,12 +35,12 @@ pub(super) async fn export_from_older_node(options: &Options) -> Result<(), Fail
     all["invites"] = invites::open(options).await?.iter().map(invites::invite_json).collect();
     all["play_queue"] = json!(play_queue);
     all["uploads"] = uploads.iter().map(hex::encode).collect();
-    crate::commands::listening::export(options, &mut all).await?;
+    crate::commands::plays::export(options, &mut all).await?;
     let rooms = rooms.iter().map(|room| {
         json!({"room": room.room, "name": room.name, "created": room.created, "added": room.added, "last_action": room.last_action})
     });
     all["rooms"] = rooms.collect();
-    crate::commands::radio::add_to_export(options, &mut all).await?;
+    crate::commands::recommendations::add_to_export(options, &mut all).await?;
     crate::commands::playlists::add_to_export(options, &mut all).await?;
     crate::commands::library::regions::add_to_export(options, &mut all).await?;
     Box::pin(crate::commands::podcasts::add_to_export(options, &mut all)).await?;

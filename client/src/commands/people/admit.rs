@@ -11,12 +11,12 @@ use tonic::Response;
 
 use super::account::{end_login, forget_login};
 use super::calls::{change, person_json, person_text};
-use crate::cli::{DeviceArgs, Options, RegisterArgs, RoomArg};
-use crate::commands::prompt::Passwords;
+use crate::common::prompt::Passwords;
 use crate::error::Failure;
 use crate::net::connection::ask_as_stranger;
 use crate::net::invite_link::{InviteLink, NoInvite, is_link};
 use crate::net::login::{Login, Reach, Saved};
+use crate::options::{DeviceArgs, Options, RegisterArgs, RoomArg};
 
 #[derive(Clone, Copy, Debug)]
 enum Way {

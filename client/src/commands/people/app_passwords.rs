@@ -8,10 +8,10 @@ use tonic::{Response, Status};
 
 use super::calls::show_all;
 use super::invites::address_for_guests;
-use crate::cli::{AppPasswordVerb, Options};
-use crate::commands::once;
+use crate::common::once;
 use crate::error::Failure;
 use crate::net::connection::{ClusterConnection, NodeClient};
+use crate::options::{AppPasswordVerb, Options};
 use crate::print::dates::day;
 use crate::print::text;
 

@@ -10,9 +10,9 @@ use jam_proto::wire::v1::SubmitReply;
 use serde_json::Value;
 
 use super::invites;
-use crate::cli::Options;
 use crate::error::Failure;
 use crate::offline::ledger::now_unix;
+use crate::options::Options;
 
 /// As for `jam invite`. An older cluster does not tell how many uses were left.
 const USES_DEFAULT: u32 = 100;

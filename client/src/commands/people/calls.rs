@@ -6,9 +6,9 @@ use jam_proto::wire::v1::accounts_client::AccountsClient;
 use serde_json::{Value, json};
 use tonic::{Response, Status};
 
-use crate::cli::Options;
 use crate::error::Failure;
 use crate::net::connection::Signed;
+use crate::options::Options;
 use crate::print::text;
 
 /// A question, at any of the servers that were given: an admin token counts at one of them only.

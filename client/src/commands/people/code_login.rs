@@ -11,9 +11,9 @@ use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
 use super::admit::{end_previous, machine_name, save, tell};
-use crate::cli::Options;
 use crate::error::Failure;
 use crate::net::connection::ask_as_stranger;
+use crate::options::Options;
 use crate::print::text;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

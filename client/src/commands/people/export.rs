@@ -6,8 +6,8 @@ use jam_proto::wire::v1::data_export_client::DataExportClient;
 use serde::de::IgnoredAny;
 
 use super::account::export_from_older_node;
-use crate::cli::Options;
 use crate::error::{Failure, malformed};
+use crate::options::Options;
 
 /// A part has up to 10,000 plays, and the tags of each may have 16 KiB.
 const PART_BYTES_MAX: usize = 256 << 20;

@@ -13,12 +13,12 @@ use qrcode::{EcLevel, QrCode};
 use serde_json::{Value, json};
 
 use super::calls::{ask, change, is_id, only, short, show_all};
-use crate::cli::target::Target;
-use crate::cli::{InviteArgs, Options};
 use crate::error::{Failure, malformed};
 use crate::net::connection::{ClusterConnection, NodeClient};
 use crate::net::invite_link::{self, InviteLink};
 use crate::net::reachable;
+use crate::options::target::Target;
+use crate::options::{InviteArgs, Options};
 use crate::print::dates::minute;
 use crate::print::text;
 

@@ -9,8 +9,8 @@ use jam_proto::wire::v1::{ListPeopleReply, ListPeopleRequest, Person};
 
 use super::calls::{ask, is_id, only, person_json, short, show_all};
 use super::{account, invites};
-use crate::cli::Options;
 use crate::error::{Failure, malformed};
+use crate::options::Options;
 
 const RESET_LIFETIME: Duration = Duration::from_secs(24 * 3600);
 

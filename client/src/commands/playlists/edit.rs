@@ -9,11 +9,11 @@ use jam_proto::wire::v1::{self as wire, ChangePlaylistRequest, Playlist, Playlis
 use super::names::id_in;
 use super::service::{Service, row_of};
 use super::show::{playlist_json, summary};
-use crate::cli::target::Target;
-use crate::cli::{Page, PlayListArgs, ShareArgs, Which};
-use crate::commands::library::room;
-use crate::commands::order::show::tell_wait;
+use crate::common::order::show::tell_wait;
+use crate::common::room_library;
 use crate::error::Failure;
+use crate::options::target::Target;
+use crate::options::{Page, PlayListArgs, ShareArgs, Which};
 use crate::print::text;
 
 impl Service<'_> {
@@ -55,7 +55,7 @@ impl Service<'_> {
             self.output.warn(&format!("left out {songs}: a saved queue has up to {BATCH_MAX}, and only those that you may see"));
         }
         if !evening {
-            room::warn_of_unqueued(&mut target, self.output).await;
+            room_library::warn_of_unqueued(&mut target, self.output).await;
         }
         Ok(())
     }
@@ -208,8 +208,8 @@ impl Service<'_> {
             request,
             ..Default::default()
         };
-        let reply = room::queue(self.options, &mut target, asked).await?;
-        room::show_queued(&reply, self.output);
+        let reply = room_library::queue(self.options, &mut target, asked).await?;
+        room_library::show_queued(&reply, self.output);
         if when != "now" {
             tell_wait(self.options, &mut target, reply.entry, self.output).await;
         }

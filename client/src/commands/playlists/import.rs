@@ -16,9 +16,9 @@ use serde_json::json;
 
 use super::service::Service;
 use super::show::{playlist_json, summary};
-use crate::cli::{ImportArgs, Which};
-use crate::commands::catalog::PAGE_ROWS;
+use crate::common::catalog::PAGE_ROWS;
 use crate::error::{Failure, malformed};
+use crate::options::{ImportArgs, Which};
 use crate::print::text;
 
 /// The tag and the length of a song in a request.

@@ -6,9 +6,9 @@ use jam_proto::wire::v1::Row;
 
 use super::names::{id_in, is_named, only, phrases};
 use super::service::{Service, row_of};
-use crate::cli::{FollowArgs, LIKED_TYPES, LikeArgs, Page, Which};
-use crate::commands::catalog::is_id;
+use crate::common::catalog::is_id;
 use crate::error::Failure;
+use crate::options::{FollowArgs, LIKED_TYPES, LikeArgs, Page, Which};
 use crate::print::output::UNCHANGED;
 use crate::print::rows;
 

@@ -16,9 +16,9 @@ use serde_json::json;
 
 use self::sources::{Export, Marked, Subject};
 use super::service::Service;
-use crate::cli::MoveInArgs;
-use crate::commands::once;
+use crate::common::once;
 use crate::error::Failure;
+use crate::options::MoveInArgs;
 use crate::print::text;
 
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);

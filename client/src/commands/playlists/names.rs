@@ -9,14 +9,14 @@ use jam_proto::playlists::{LIKES, User};
 use jam_proto::wire::v1::{ListedSong, Playlist, PlaylistEntry, Row};
 
 use super::service::{Service, row_of};
-use crate::cli::target::Target;
-use crate::cli::{Entries, Page, Which};
 use crate::commands::View;
-use crate::commands::catalog::is_id;
-use crate::commands::file_failures::tell_skipped;
-use crate::commands::hosted;
-use crate::commands::hosted::folders::MusicFolders;
+use crate::common::catalog::is_id;
+use crate::common::file_failures::tell_skipped;
+use crate::common::hosted;
+use crate::common::hosted::folders::MusicFolders;
 use crate::error::Failure;
+use crate::options::target::Target;
+use crate::options::{Entries, Page, Which};
 use crate::print::{rows, text};
 use crate::songs::order::Plan;
 

@@ -5,11 +5,11 @@ use jam_proto::wire::v1::playlists_client::PlaylistsClient;
 use jam_proto::wire::v1::{self as wire, Playlist, PlaylistEdit, PlaylistEntry, Row};
 use tonic::{Response, Status};
 
-use crate::cli::{Options, Page};
-use crate::commands::catalog::{Catalog, PAGE_ROWS};
-use crate::commands::once;
+use crate::common::catalog::{Catalog, PAGE_ROWS};
+use crate::common::once;
 use crate::error::Failure;
 use crate::net::connection::{NodeClient, Signed};
+use crate::options::{Options, Page};
 use crate::print::output::Output;
 
 /// The longest ids fit into one request so many times.

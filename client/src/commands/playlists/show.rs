@@ -10,9 +10,9 @@ use tokio::time::timeout;
 
 use super::rules;
 use super::service::{Service, row_of, version};
-use crate::cli::{Options, Page, Which};
-use crate::commands::export::locations::{self, Song};
+use crate::common::locations::{self, Song};
 use crate::error::{Failure, malformed};
+use crate::options::{Options, Page, Which};
 use crate::print::output::Output;
 use crate::print::{rows, text};
 

@@ -11,8 +11,8 @@ use super::names::is_id_or_link;
 use super::rules;
 use super::service::{Service, row_of};
 use super::show::{playlist_json, summary};
-use crate::cli::{ImportArgs, Page, SmartArgs, Which};
 use crate::error::Failure;
+use crate::options::{ImportArgs, Page, SmartArgs, Which};
 use crate::print::text;
 
 impl Service<'_> {

@@ -9,10 +9,10 @@ use serde_json::Value;
 use super::names::{id_in, is_named, only};
 use super::service::{PAGE_BYTES_MAX, Service, pages, row_of};
 use super::show::{playlist_json, print_table, summary};
-use crate::cli::{Page, Which};
-use crate::commands::once;
+use crate::common::once;
 use crate::error::Failure;
 use crate::net::connection::{NodeClient, Signed};
+use crate::options::{Page, Which};
 use crate::print::{dates, rows, text};
 
 impl Service<'_> {

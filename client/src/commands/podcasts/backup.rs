@@ -7,8 +7,8 @@ use jam_proto::shard::Shard;
 use serde::{Deserialize, Serialize};
 
 use super::store::{Store, Subscription};
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::print::output::Output;
 
 /// By the id of their account, in hex.

@@ -15,7 +15,7 @@ use self::grouping::BookFile;
 use super::index::wire_chapters;
 use super::service::{Service, blocking, failure};
 use super::transfer;
-use crate::commands::file_failures::tell_skipped;
+use crate::common::file_failures::tell_skipped;
 use crate::error::Failure;
 use crate::print::text;
 use crate::songs::order::Plan;

@@ -6,8 +6,8 @@ use futures_util::FutureExt;
 use jam_proto::wire::v1::PodcastShow;
 
 use super::service::Service;
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::text;
 

@@ -19,8 +19,8 @@ use super::reading::read_feed;
 use super::service::{Service, blocking, failure};
 use super::store::{Store, Subscription};
 use super::{elsewhere, transfer};
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::text;
 

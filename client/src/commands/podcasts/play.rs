@@ -10,12 +10,12 @@ use serde_json::json;
 use super::index::{Index, Listed, has_words, unknown};
 use super::service::Service;
 use super::{show, transfer};
-use crate::cli::target::Target;
-use crate::cli::{PlayEpisodeArgs, SeekTo};
-use crate::commands::edit::Editor;
-use crate::commands::library::room;
-use crate::commands::once::{self, RequestId};
+use crate::common::edit::Editor;
+use crate::common::once::{self, RequestId};
+use crate::common::room_library;
 use crate::error::Failure;
+use crate::options::target::Target;
+use crate::options::{PlayEpisodeArgs, SeekTo};
 use crate::print::episodes::{chapter_at, progress};
 use crate::print::{rows, text};
 
@@ -51,7 +51,7 @@ pub(super) async fn play_in(
     };
     let id = RequestId::open(options, &target.cluster, &("playing the episode", &asked))?;
     let request = wire::QueueRequest { request: id.text.clone(), ..asked.clone() };
-    let queued = room::queue(options, &mut target, request).await;
+    let queued = room_library::queue(options, &mut target, request).await;
     let wire::QueueReply { entry, replaced, .. } = id.close(queued)?;
     let mut object = listed.json();
     object["entry"] = entry.into();

@@ -5,9 +5,9 @@ use jam_proto::wire::v1::Row;
 use super::index::{Index, Listed, has_words, is_show};
 use super::play::play_in;
 use super::service::Service;
-use crate::cli::target::Target;
-use crate::cli::{AddItems, Options, PlayEpisodeArgs};
 use crate::error::Failure;
+use crate::options::target::Target;
+use crate::options::{AddItems, Options, PlayEpisodeArgs};
 use crate::print::output::Output;
 use crate::print::rows;
 

@@ -9,12 +9,13 @@ use jam_proto::wire::v1::podcasts_client::PodcastsClient;
 use jam_proto::wire::v1::{self as wire, Episode, EpisodeList};
 
 use super::store::Store;
-use crate::cli::Options;
-use crate::cli::target::Target;
-use crate::commands::file_failures::ends_all;
-use crate::commands::{View, once};
+use crate::commands::View;
+use crate::common::file_failures::ends_all;
+use crate::common::once;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
+use crate::options::Options;
+use crate::options::target::Target;
 use crate::print::output::Output;
 use crate::print::text;
 

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use super::index::{Index, Listed};
 use super::service::Service;
 use super::store::Store;
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::{episodes, text};
 

@@ -13,8 +13,8 @@ use jam_world::system;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::text;
 

@@ -16,7 +16,7 @@ use jam_proto::wire::v1::NewEpisode;
 use super::index::{Listed, wire_chapters};
 use super::service::{Service, blocking, failure};
 use super::store::Subscription;
-use crate::commands::progress::Progress;
+use crate::common::progress::Progress;
 use crate::error::Failure;
 use crate::print::text;
 use crate::songs::order::Plan;

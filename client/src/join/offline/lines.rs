@@ -9,7 +9,6 @@ use tokio::time::sleep;
 
 use super::OfflinePlayer;
 use crate::audio::PlayerState;
-use crate::cli::{JoinArgs, SeekTo};
 use crate::error::Failure;
 use crate::join::keys::{self, Key, RoomKey};
 use crate::join::line::LineView;
@@ -18,6 +17,7 @@ use crate::join::screen::{self, Screen};
 use crate::join::sync::Sync;
 use crate::join::volume::Volume;
 use crate::listener::ListenerSnapshot;
+use crate::options::{JoinArgs, SeekTo};
 use crate::print::output::{Output, error_json};
 
 const TICK: Duration = Duration::from_millis(200);

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::{CommandFactory, Parser};
 
-use crate::cli::{self, AnyVerb, ClusterVerb, PersonVerb, Verb};
+use crate::options::{self, AnyVerb, ClusterVerb, PersonVerb, Verb};
 
 #[derive(Parser)]
 #[command(name = "jam")]
@@ -34,17 +34,19 @@ pub(super) fn read(line: &str) -> Result<Asked, String> {
     let escaped = cfg!(windows).then(|| line.replace('\\', r"\\"));
     let words = shlex::split(escaped.as_deref().unwrap_or(line))
         .ok_or("a quote is not closed; add the other one")?;
-    let words = ["jam".to_owned()].into_iter().chain(words).map(cli::at_home).map(OsString::from);
+    let words =
+        ["jam".to_owned()].into_iter().chain(words).map(options::at_home).map(OsString::from);
     let mut command = AnyVerb::extend(Line::command());
-    let matches = command.try_get_matches_from_mut(crate::cli::with_plain_offsets(words.clone()));
+    let matches =
+        command.try_get_matches_from_mut(crate::options::with_plain_offsets(words.clone()));
     match matches.and_then(|matches| AnyVerb::read(&matches)) {
         Ok(verb) if is_for_screen(&verb) => Ok(Asked::Run(Box::new(verb))),
         Ok(_) => Err("that command needs a shell; suspend jam, or open another terminal".into()),
         Err(help) if jam_cli::is_help(&help) || !help.use_stderr() => {
             Ok(Asked::Help(help.to_string()))
         }
-        Err(error) => Err(cli::hints::complaint(
-            &cli::program(None),
+        Err(error) => Err(options::hints::complaint(
+            &options::program(None),
             &error,
             &command,
             &Vec::from_iter(words),

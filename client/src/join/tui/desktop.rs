@@ -16,7 +16,7 @@ use jam_proto::time::Flicks;
 use tokio::sync::{mpsc, watch};
 
 use super::action::Control;
-use crate::cli::SeekTo;
+use crate::options::SeekTo;
 use crate::print::live::ShownLive;
 
 /// Requests that wait. More are dropped.

@@ -9,9 +9,9 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::cli::{AnyVerb, Options, PersonVerb, Verb};
 use crate::error::Failure;
 use crate::join::controls::Run;
+use crate::options::{AnyVerb, Options, PersonVerb, Verb};
 use crate::print::output::Capture;
 
 /// The commands that run. They are called off when this is dropped.

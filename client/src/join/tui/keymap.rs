@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::action::{Action, bindings};
-use crate::cli::Keys;
+use crate::options::Keys;
 
 /// Ends `jam` whatever is bound, also while text is typed.
 pub(super) const INTERRUPT: &str = "ctrl-c";
@@ -102,8 +102,8 @@ mod tests {
 
     use super::super::action::{Control, GROUPS};
     use super::*;
-    use crate::cli::ScreenTables;
     use crate::join::keys::HELP;
+    use crate::options::ScreenTables;
 
     fn keymap(keys: &str) -> Result<Keymap, String> {
         Keymap::new(&toml::from_str::<ScreenTables>(&format!("[keys]\n{keys}")).expect("TOML").keys)

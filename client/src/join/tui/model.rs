@@ -43,13 +43,13 @@ use super::people::{self, Person};
 use super::queue::QueueList;
 use super::speakers::Speakers;
 use super::theme::Theme;
-use crate::cli::AnyVerb;
 use crate::join::notices::event_text;
 use crate::join::order::{OrderNotices, origin};
 use crate::join::sync::Sync;
 use crate::join::volume::Volume;
 use crate::listener::ListenerSnapshot;
 use crate::net::news::{News, Unheard};
+use crate::options::AnyVerb;
 use crate::print::live::{LiveDetails, ShownLive};
 use crate::print::text;
 

@@ -13,13 +13,13 @@ use super::jobs::{Ended, Purpose};
 use super::library::Item;
 use super::model::{Effect, Model};
 use super::{BUSY_PAUSE, Settings, draw, wanted};
-use crate::cli::JoinArgs;
 use crate::error::Failure;
 use crate::join::keys;
 use crate::join::offline::OfflinePlayer;
 use crate::join::screen::{self, Frame, Screen};
 use crate::join::volume::Volume;
 use crate::net::news::News;
+use crate::options::JoinArgs;
 use crate::print::output::Output;
 
 const TICK: Duration = Duration::from_millis(250);

@@ -105,7 +105,7 @@ impl Theme {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::ScreenTables;
+    use crate::options::ScreenTables;
 
     fn theme(name: &str, colours: &str, depth: Depth) -> Result<Theme, String> {
         let tables: ScreenTables =

@@ -15,8 +15,8 @@ use super::attachments::SHARED_SONGS;
 use super::encryption::{SecretKeys, is_encrypted, needs_key};
 use super::listing::{backups_in, folders_in, modified};
 use super::unfinished;
-use crate::cli::BackupPlace;
 use crate::error::Failure;
+use crate::options::BackupPlace;
 use crate::print::{dates, text};
 
 /// The backup to restore.

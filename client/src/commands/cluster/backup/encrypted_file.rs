@@ -10,10 +10,10 @@ use jam_world::system;
 use super::attachments::count_required;
 use super::encryption::{PublicKey, STORE_REFUSAL, at};
 use super::expect_all;
-use crate::cli::{BackupPlace, Options};
 use crate::commands::cluster::download;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
+use crate::options::{BackupPlace, Options};
 use crate::print::text;
 
 pub(super) fn expect_new_file(to: &BackupPlace) -> Result<(), Failure> {

@@ -3,9 +3,9 @@
 use jam_proto::wire::v1::ClusterStatusReply;
 use serde_json::json;
 
-use crate::cli::Options;
 use crate::commands::host::banner;
 use crate::join::pinned;
+use crate::options::Options;
 use crate::print::text;
 
 pub(super) struct SplitReporter {

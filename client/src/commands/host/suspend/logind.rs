@@ -7,9 +7,9 @@ use jam_proto::wire::v1::ResumeMachineRequest;
 use mpris_server::zbus::{self, Connection, OwnedFd, Proxy};
 use tokio::time::{sleep, timeout};
 
-use crate::cli::Options;
 use crate::commands::host::{banner, quit};
 use crate::error::Failure;
+use crate::options::Options;
 
 const SERVICE: &str = "org.freedesktop.login1";
 const PATH: &str = "/org/freedesktop/login1";

@@ -8,8 +8,8 @@ use jam_world::system;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
-use crate::cli::Options;
 use crate::error::Failure;
+use crate::options::Options;
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Record {

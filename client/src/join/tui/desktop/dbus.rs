@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use super::{Control, Playing, Request};
-use crate::cli::SeekTo;
+use crate::options::SeekTo;
 use crate::print::live::ShownLive;
 use crate::print::text;
 

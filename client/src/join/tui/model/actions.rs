@@ -6,7 +6,6 @@ use jam_proto::command::Command;
 use jam_proto::ids::{EntryId, TrackId};
 
 use super::{Effect, Model, Page};
-use crate::cli::{AddArgs, AddItems, AnyVerb, Verb};
 use crate::join::tui::action::{Action, Motion, Shift, View};
 use crate::join::tui::cursor::moved;
 use crate::join::tui::edits::{Edit, PENDING_MAX};
@@ -14,6 +13,7 @@ use crate::join::tui::library::Content;
 use crate::join::tui::messages::Tone;
 use crate::join::tui::recommended::Recommended;
 use crate::join::tui::shelf::Shelf;
+use crate::options::{AddArgs, AddItems, AnyVerb, Verb};
 
 /// Lines that an overlay scrolls by a page.
 const PAGE_LINES: usize = 10;

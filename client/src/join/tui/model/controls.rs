@@ -7,7 +7,6 @@ use jam_proto::room::{Room, Sounding};
 use jam_proto::time::Flicks;
 
 use super::Model;
-use crate::cli::SeekTo;
 use crate::join::keys::STEP_SECS;
 use crate::join::tui::action::{Action, Control};
 use crate::join::tui::desktop::{Playing, Request};
@@ -18,6 +17,7 @@ use crate::join::tui::order::song_name;
 use crate::join::tui::rights::{self, ANOTHERS};
 use crate::join::volume::Volume;
 use crate::listener::reaction::id_meant_by_skip;
+use crate::options::SeekTo;
 
 const DRY: &str = "no song is current; add one first";
 

@@ -4,9 +4,9 @@ use crossterm::event::{MouseButton, MouseEvent, MouseEventKind};
 use ratatui::layout::{Position, Rect};
 
 use super::{Model, Target};
-use crate::cli::SeekTo;
 use crate::join::tui::action::{Motion, View};
 use crate::join::tui::edits::Edit;
+use crate::options::SeekTo;
 
 /// Rows for one notch of the wheel, as most desktops have it.
 const WHEEL_ROWS: usize = 3;

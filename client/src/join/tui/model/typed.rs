@@ -9,11 +9,11 @@ use jam_proto::order::RowId;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 
-use crate::cli::{AnyVerb, OrderVerb, RadioVerb, Verb};
 use crate::join::order::{LIST, OrderWindow};
 use crate::join::tui::order::changes::{Call, Change};
 use crate::join::tui::order::moves::back_ahead_of;
 use crate::join::tui::order::song_name;
+use crate::options::{AnyVerb, OrderVerb, RadioVerb, Verb};
 use crate::print::text;
 
 /// A command that changes something, and the room when it began.

@@ -7,11 +7,11 @@ use jam_proto::event::{Event, EventKind};
 
 use super::typed::{Reversal, Typed};
 use super::{Effect, Model};
-use crate::cli::{AnyVerb, PersonVerb, Verb};
 use crate::join::order::OrderWindow;
 use crate::join::tui::edits::{Edit, STILL_PENDING};
 use crate::join::tui::messages::Tone;
 use crate::join::tui::order::changes::{Call, Change};
+use crate::options::{AnyVerb, PersonVerb, Verb};
 
 const ELSEWHERE: &str = "the room was last changed in your name from outside this screen";
 const UNKNOWN_LIST: &str = "the list may have been started before that command";

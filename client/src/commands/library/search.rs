@@ -1,0 +1,95 @@
+//! `jam search`: the library, and the user's stations and episodes.
+
+use futures_util::FutureExt;
+use jam_proto::wire::v1::{Listing, Row};
+
+use super::show_pages;
+use crate::commands::podcasts::Episodes;
+use crate::commands::stations;
+use crate::common::catalog::Catalog;
+use crate::error::Failure;
+use crate::options::{Options, SearchArgs};
+use crate::print::output::Output;
+use crate::print::rows;
+
+pub(crate) async fn search(
+    options: &Options,
+    args: &SearchArgs,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut catalog = Catalog::open(options).await?;
+    let words = args.words.join(" ");
+    let kind = args.kind.as_deref().unwrap_or_default();
+    // Scripts get the further types only if they ask.
+    let types: (&str, &[&str]) = match (kind, output.is_json()) {
+        ("all", _) | ("", false) => ("", &["genre", "podcast"]),
+        _ => (kind, &[]),
+    };
+    let mut own = Vec::new();
+    if kind == "station" || !types.1.is_empty() {
+        match stations::matching(options, &mut catalog.cluster, &words).boxed_local().await {
+            Ok(found) => own.extend(found.into_iter().map(rows::of_station)),
+            Err(failure) if kind == "station" => return Err(failure),
+            // Older nodes have no stations.
+            Err(_) => {}
+        }
+    }
+    if kind == "episode" || !types.1.is_empty() {
+        match Episodes::load(options, output).boxed_local().await {
+            Ok(all) => own.extend(all.matching(&words)),
+            Err(failure) if kind == "episode" => return Err(failure),
+            // Guests and older nodes have no episodes.
+            Err(_) => {}
+        }
+    }
+    let mut library = async |offset: u32, limit: u32| match kind {
+        "episode" | "station" => Ok(Listing::default()),
+        _ => catalog.search_widely(&words, types, offset, limit).await,
+    };
+    // Stations and episodes follow the library, unless they match better.
+    let are_first = !own.is_empty()
+        && (own.iter().any(|row| row.title.to_lowercase() == words.to_lowercase())
+            || library(0, 1).await?.rows.iter().all(|row| row.close));
+    let (before, after) = own.split_at(if are_first { own.len() } else { 0 });
+    let page = async |offset: u32, limit: u32| {
+        let found = library(offset.saturating_sub(before.len() as u32), limit).await;
+        found.map(|found| merge(before, found, after, offset, limit))
+    };
+    show_pages(args.offset, args.limit, page, "no matches; try other words", output).await
+}
+
+/// One page of a list that has rows before and after those of the library. `found` begins where the page does, or at 0.
+fn merge(before: &[Row], found: Listing, after: &[Row], offset: u32, limit: u32) -> Listing {
+    let start_of_after = before.len() + found.total as usize;
+    let before = before.iter().skip(offset as usize).cloned();
+    let rest = after.iter().skip((offset as usize).saturating_sub(start_of_after)).cloned();
+    Listing {
+        rows: before.chain(found.rows).chain(rest).take(limit as usize).collect(),
+        total: (start_of_after + after.len()) as u32,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pages_with_episodes_have_each_row_once() {
+        let row = |id: u32| Row { id: id.to_string(), ..Row::default() };
+        let all: Vec<Row> = (0..7).map(row).collect();
+        for (start, end) in [(0_usize, 7_usize), (3, 7), (0, 4), (7, 7), (0, 0)] {
+            for limit in 1..9 {
+                let page = |offset: usize| {
+                    let library = all[start..end].iter().skip(offset.saturating_sub(start));
+                    let rows = library.take(limit).cloned().collect();
+                    let found = Listing { rows, total: (end - start) as u32 };
+                    let page =
+                        merge(&all[..start], found, &all[end..], offset as u32, limit as u32);
+                    assert_eq!(page.total, 7);
+                    page.rows
+                };
+                assert_eq!(Vec::from_iter((0..9).step_by(limit).flat_map(page)), all);
+            }
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! `jam add --dry-run`: what would be added, and how much of it would be sent.
+
+use jam_proto::wire::v1 as wire;
+use serde_json::json;
+
+use crate::commands::queue::export::item_at;
+use crate::common::catalog::Catalog;
+use crate::common::file_failures::tell_failed;
+use crate::common::hosted::Hosted;
+use crate::error::Failure;
+use crate::options::Options;
+use crate::options::target::Target;
+use crate::print::output::Output;
+use crate::print::text;
+use crate::songs::order::Plan;
+use crate::songs::playlist;
+use crate::songs::prepare::{Preparer, unsupported};
+use crate::songs::upload::have;
+
+/// Looks at each file, and changes nothing.
+pub(super) async fn show(
+    options: &Options,
+    target: &mut Target,
+    plan: &Plan,
+    hosted: &Hosted,
+    output: Output,
+) -> Result<(), Failure> {
+    let (mut failed, mut to_send) = (0, 0);
+    let mut preparer = Preparer::default();
+    for (place, path) in plan.files.iter().enumerate() {
+        let mut song = match look(options, target, &mut preparer, plan, hosted, place).await {
+            Ok(song) => song,
+            Err(failure) => {
+                failed += 1;
+                tell_failed(path, &failure, output);
+                continue;
+            }
+        };
+        if let Some(listed) = plan.titles.get(&place) {
+            let tags = [&song.title, &song.artist, &song.album].map(String::as_str);
+            song.title = playlist::new_title(listed, path, tags).unwrap_or(song.title);
+        }
+        to_send += song.missing;
+        output.show(
+            || {
+                json!({
+                    "file": path.display().to_string(),
+                    "title": song.title,
+                    "artist": song.artist,
+                    "bytes": song.bytes,
+                    "bytes_to_send": song.missing,
+                })
+            },
+            || format!("{}  ({})", text::song(&song.title, &song.artist), song.note()),
+        );
+    }
+    let songs = text::count(plan.files.len() - failed, "song");
+    output.remark(&format!("{songs} would be added, and {} sent", text::bytes(to_send)));
+    match failed {
+        0 => Ok(()),
+        failed => Err(Failure::Some { failed, total: plan.files.len() }),
+    }
+}
+
+/// What would be queued.
+struct Song {
+    title: String,
+    artist: String,
+    album: String,
+    bytes: u64,
+    /// Of these, what the cluster lacks.
+    missing: u64,
+}
+
+impl Song {
+    fn note(&self) -> String {
+        match self.missing {
+            0 => "the cluster has it".to_owned(),
+            missing => format!("{} to send", text::bytes(missing)),
+        }
+    }
+}
+
+async fn look(
+    options: &Options,
+    target: &mut Target,
+    preparer: &mut Preparer,
+    plan: &Plan,
+    hosted: &Hosted,
+    place: usize,
+) -> Result<Song, Failure> {
+    let path = &plan.files[place];
+    if let Some(wire::IdentifiedSong { title, artist, .. }) = hosted.get(&place).cloned() {
+        let bytes = plan.bytes(place);
+        return Ok(Song { title, artist, album: String::new(), bytes, missing: 0 });
+    }
+    if let Some(id) = item_at(path, target) {
+        let wire::Row { title, artist, album, .. } =
+            Catalog::of(options, target)?.resolve(&id.to_string(), "").await?;
+        return Ok(Song { title, artist, album, bytes: 0, missing: 0 });
+    }
+    if let Some(id) = playlist::track_at(path) {
+        target.cluster.extend(options.deadline);
+        let track =
+            have(&mut target.cluster, id).await?.track.ok_or_else(|| playlist::gone(path))?;
+        let wire::Track { title, artist, album, bytes, .. } = track;
+        return Ok(Song { title, artist, album, bytes, missing: 0 });
+    }
+    let song = preparer.prepare(plan, place).await?;
+    let (tags, bytes) = (song.details.map_err(unsupported)?, song.file.size());
+    target.cluster.extend(options.deadline);
+    let have = have(&mut target.cluster, song.id).await?;
+    let missing = if have.track.is_some() { 0 } else { bytes.saturating_sub(have.offset) };
+    Ok(Song { title: tags.title, artist: tags.artist, album: tags.album, bytes, missing })
+}

@@ -1,0 +1,261 @@
+//! `jam add URL`: this machine downloads the file, and uploads it like one of its own. No node fetches anything.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use jam_fetch::{Fetcher, Request, Response, Url, address};
+use jam_proto::error_code::ErrorCode;
+use jam_proto::limits::SONG_BYTES_MAX;
+use jam_world::World;
+use percent_encoding::percent_decode_str;
+use tempfile::TempDir;
+use tokio::io::AsyncWriteExt;
+use tokio::time::timeout;
+
+use crate::commands::queue::export::item_at;
+use crate::error::Failure;
+use crate::options::target::Target;
+use crate::print::output::Output;
+use crate::print::text;
+use crate::songs::order::Plan;
+use crate::songs::playlist;
+
+/// As for an episode.
+const TIME_MAX: Duration = Duration::from_secs(30 * 60);
+/// For an answer that states no length. Nothing else tells some endless streams from a file.
+const UNKNOWN_LENGTH_TIME_MAX: Duration = Duration::from_secs(30);
+/// Icecast and Shoutcast send these with a stream, and not with a file.
+const STREAM_HEADERS: [&str; 5] =
+    ["icy-name", "icy-br", "icy-pub", "icy-metaint", "ice-audio-info"];
+
+/// In UTF-8, so many fit into a file's name.
+const NAME_CHARS_MAX: usize = 60;
+const AS_STATION: &str = "play it with `jam live URL`, or save it with `jam station add URL`";
+
+/// The downloaded files, which are deleted when this is dropped.
+#[derive(Default)]
+pub(super) struct Downloads {
+    folders: Vec<TempDir>,
+    /// By their index in the plan.
+    pub failed: BTreeMap<usize, Failure>,
+}
+
+impl Downloads {
+    /// Puts files in place of the addresses that the user has typed. Those in a list are somebody else's choice, and those of
+    /// the cluster's own songs need no download.
+    pub async fn fetch(
+        plan: &mut Plan,
+        typed: &[PathBuf],
+        target: &Target,
+        output: Output,
+    ) -> Result<Self, Failure> {
+        let mut downloads = Self::default();
+        for (index, path) in plan.files.iter_mut().enumerate() {
+            let url = path.to_str().filter(|it| it.contains("://")).map(address::parse);
+            let Some(Ok(url)) = url else { continue };
+            let is_own = playlist::track_at(path).is_some() || item_at(path, target).is_some();
+            if is_own || !typed.contains(path) {
+                continue;
+            }
+            let folder = tempfile::tempdir().map_err(unwritable)?;
+            // The inner folder keeps the search for a cover away from other programs' files.
+            let file = folder.path().join(index.to_string()).join(file_name(&url));
+            let host = url.host_str().unwrap_or_default().to_owned();
+            output.remark(&format!("downloading {} from {host}", file_name(&url)));
+            // The user has named this host, so it may be on their own network. One that it redirects to may not.
+            let fetcher = Fetcher::new(&World::real(), &[host]);
+            match download(&fetcher, url, &file, SONG_BYTES_MAX).await {
+                Ok(()) => *path = file,
+                Err(failure) => _ = downloads.failed.insert(index, failure),
+            }
+            downloads.folders.push(folder);
+        }
+        Ok(downloads)
+    }
+}
+
+async fn download(fetcher: &Fetcher, url: Url, file: &Path, bytes_max: u64) -> Result<(), Failure> {
+    let response = fetcher.send(Request::get(url)).await.and_then(Response::success);
+    let mut response = response.map_err(failure)?;
+    if STREAM_HEADERS.iter().any(|name| response.header(name).is_some()) {
+        return Err(no_song(format!("this address is a radio stream, not a file; {AS_STATION}")));
+    }
+    let length = response.header("content-length");
+    let length = length.and_then(|it| std::str::from_utf8(it).ok()?.parse::<u64>().ok());
+    if length.is_some_and(|length| length > bytes_max) {
+        return Err(too_large(bytes_max));
+    }
+    let time_max = if length.is_some() { TIME_MAX } else { UNKNOWN_LENGTH_TIME_MAX };
+    let secs = time_max.as_secs();
+    timeout(time_max, copy(&mut response, file, bytes_max)).await.map_err(|_| match length {
+        Some(_) => {
+            let why = format!("the download took more than {secs} s, the limit; save the file, and add that");
+            Failure::refused(ErrorCode::Limit, why)
+        }
+        None => no_song(format!(
+            "this address states no length and has not ended after {secs} s; if it is a file, save it and add that; if it is a stream, {AS_STATION}"
+        )),
+    })?
+}
+
+async fn copy(response: &mut Response, file: &Path, bytes_max: u64) -> Result<(), Failure> {
+    tokio::fs::create_dir_all(file.parent().unwrap_or(file)).await.map_err(unwritable)?;
+    let mut out = tokio::fs::File::create(file).await.map_err(unwritable)?;
+    let mut bytes = 0;
+    while let Some(chunk) = response.chunk().await.map_err(failure)? {
+        if bytes == 0 {
+            expect_sound(&response.media_type(), &chunk)?;
+        }
+        bytes += chunk.len() as u64;
+        if bytes > bytes_max {
+            return Err(too_large(bytes_max));
+        }
+        out.write_all(&chunk).await.map_err(unwritable)?;
+    }
+    out.flush().await.map_err(unwritable)
+}
+
+/// Scripts that serve songs often call them `text/html`, so a page is known by its first bytes.
+fn expect_sound(media_type: &str, start: &[u8]) -> Result<(), Failure> {
+    if start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(start).trim_ascii_start().starts_with(b"<") {
+        return Err(no_song(
+            "this address is a web page, not a song; use the link of the audio file itself"
+                .to_owned(),
+        ));
+    }
+    if jam_files::stations::is_list(media_type, start) {
+        return Err(no_song(format!(
+            "this address is a playlist, not a song; if it is a station's, {AS_STATION}"
+        )));
+    }
+    Ok(())
+}
+
+/// The end of the path. It is the title of a song without tags, so it has nothing of the query, which may hold a token.
+fn file_name(url: &Url) -> String {
+    let last = url.path().trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+    let name = text::clean(&percent_decode_str(last).decode_utf8_lossy());
+    let name = name.replace(['/', '\\', ':', '*', '?', '"', '<', '>', '|'], " ");
+    let name: String = name.trim_matches(['.', ' ']).chars().take(NAME_CHARS_MAX).collect();
+    if name.is_empty() { "download".to_owned() } else { name }
+}
+
+fn failure(error: jam_fetch::Error) -> Failure {
+    match error {
+        jam_fetch::Error::Private { host, .. } => Failure::refused(
+            ErrorCode::PrivateHost,
+            format!(
+                "this address redirects to {host}, a private host; if you trust it, add the song by its address there"
+            ),
+        ),
+        other => Failure::refused(ErrorCode::FetchFailed, other.to_string()),
+    }
+}
+
+fn no_song(why: String) -> Failure {
+    Failure::refused(ErrorCode::UnsupportedSong, why)
+}
+
+fn too_large(bytes_max: u64) -> Failure {
+    let limit = text::bytes(bytes_max);
+    let why = format!("the file at this address is larger than {limit}, the limit for a song");
+    Failure::refused(ErrorCode::Limit, why)
+}
+
+fn unwritable(error: std::io::Error) -> Failure {
+    Failure::local("can't write the download to the temporary folder; check TMPDIR", error)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+    use std::net::SocketAddr;
+    use std::sync::Arc;
+
+    use futures_util::FutureExt;
+    use futures_util::future::{BoxFuture, ready};
+    use jam_world::{Listener, Net, Stream};
+    use tokio::io::{AsyncReadExt, DuplexStream, duplex};
+
+    use super::*;
+
+    /// A server in memory. After an answer that ends with `+`, it sends another one each second.
+    #[derive(Debug)]
+    struct Server(&'static str);
+
+    impl Net for Server {
+        fn dial(&self, _: String) -> BoxFuture<'static, io::Result<Stream>> {
+            let (near, far) = duplex(4096);
+            tokio::spawn(serve(far, self.0));
+            let stream: Stream = Box::new(near);
+            ready(Ok(stream)).boxed()
+        }
+
+        fn listen(&self, _: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>> {
+            ready(Err(io::ErrorKind::Unsupported.into())).boxed()
+        }
+    }
+
+    async fn serve(mut stream: DuplexStream, answer: &str) -> io::Result<()> {
+        assert!(stream.read(&mut [0; 4096]).await? > 0);
+        stream.write_all(format!("HTTP/1.1 {answer}").as_bytes()).await?;
+        if !answer.ends_with('+') {
+            return Ok(());
+        }
+        loop {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            stream.write_all(b"+").await?;
+        }
+    }
+
+    async fn fetch(answer: &'static str, bytes_max: u64) -> Result<Vec<u8>, Failure> {
+        let world = World { net: Arc::new(Server(answer)), ..World::real() };
+        let fetcher = Fetcher::new(&world, &["a.example".to_owned()]);
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = folder.path().join("0/song.mp3");
+        let url = address::parse("http://a.example/song.mp3").expect("a URL");
+        download(&fetcher, url, &file, bytes_max).await?;
+        Ok(std::fs::read(file).expect("the download"))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_file_arrives_whole_whatever_the_server_calls_it() {
+        for answer in [
+            "200 OK\r\nContent-Length: 3\r\n\r\nID3",
+            "200 OK\r\nContent-Type: text/html\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nID3\r\n0\r\n\r\n",
+        ] {
+            assert_eq!(fetch(answer, 3).await.expect(answer), b"ID3");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn what_is_no_finite_song_is_named() {
+        for (answer, bytes_max, said) in [
+            ("200 OK\r\nicy-name: Jazz\r\n\r\n+", 99, "a radio stream"),
+            ("200 OK\r\n\r\n+", 99, "has not ended after 30 s"),
+            ("200 OK\r\n\r\n\n<!doctype html>", 99, "a web page"),
+            ("200 OK\r\n\r\n#EXTM3U\n/home/ann/song.mp3", 99, "a playlist"),
+            ("200 OK\r\nContent-Length: 100\r\n\r\n+", 99, "the limit for a song"),
+            ("200 OK\r\n\r\n+", 5, "the limit for a song"),
+            ("200 OK\r\nContent-Length: 9\r\n\r\nID3", 99, "broke off"),
+            ("302 Found\r\nLocation: http://10.0.0.1/\r\n\r\n", 99, "a private host"),
+            ("404 Not Found\r\n\r\n", 99, "check the address"),
+        ] {
+            let failure = fetch(answer, bytes_max).await.expect_err(answer).to_string();
+            assert!(failure.contains(said), "{failure}");
+        }
+    }
+
+    #[test]
+    fn a_file_is_named_after_the_path_and_stays_in_its_folder() {
+        for (path, name) in [
+            ("a/Caf%C3%A9%20Noir.mp3?token=1", "Café Noir.mp3"),
+            ("..%2F..%2Fsong%1B.mp3", "song .mp3"),
+            ("", "download"),
+        ] {
+            let url = address::parse(&format!("http://a.example/{path}")).expect(path);
+            assert_eq!(file_name(&url), name);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! Queues the songs that the cluster holds, and prints them in the order in which they play.
+
+use jam_proto::ids::TrackId;
+use jam_proto::wire::v1::QueueReply;
+use serde_json::{Value, json};
+
+use super::{Adding, Song};
+use crate::common::room_library;
+use crate::error::Failure;
+use crate::print::text;
+use crate::songs::order::Plan;
+use crate::songs::upload::Uploaded;
+
+/// A song with an entry.
+pub(super) enum Queued {
+    Track(Box<QueuedTrack>),
+    Item(Box<QueueReply>),
+}
+
+pub(super) struct QueuedTrack {
+    pub id: TrackId,
+    pub uploaded: Uploaded,
+    /// Its id in the library, if its file is in a music folder.
+    pub song: Option<String>,
+    pub entry: u64,
+    /// The previous run of the command has queued it.
+    pub is_earlier: bool,
+}
+
+impl Adding<'_> {
+    /// Returns the new entry. `None`: the song was refused, which is noted.
+    pub(super) async fn queue_and_show(
+        &mut self,
+        plan: &Plan,
+        index: usize,
+        song: Song<'_>,
+    ) -> Result<Option<u64>, Failure> {
+        let queued = self.queue_or_note(plan, index, song).await?;
+        queued.iter().for_each(|queued| self.show(queued));
+        Ok(queued.as_ref().map(Queued::entry))
+    }
+
+    /// For songs that each go right behind the current one. Returns the entry that waits ahead of the others.
+    pub(super) async fn queue_backwards(
+        &mut self,
+        plan: &Plan,
+        songs: Vec<(usize, Song<'_>)>,
+    ) -> Result<Option<u64>, Failure> {
+        let mut done = Vec::new();
+        let mut outcome = Ok(());
+        for (index, song) in songs.into_iter().rev() {
+            match self.queue_or_note(plan, index, song).await {
+                Ok(queued) => done.extend(queued),
+                Err(failure) => {
+                    outcome = Err(failure);
+                    break;
+                }
+            }
+        }
+        done.iter().rev().for_each(|queued| self.show(queued));
+        outcome.map(|()| done.last().map(Queued::entry))
+    }
+
+    async fn queue_or_note(
+        &mut self,
+        plan: &Plan,
+        index: usize,
+        song: Song<'_>,
+    ) -> Result<Option<Queued>, Failure> {
+        let queued = match song {
+            Song::Uploaded(song) => self.queue(*song).await,
+            Song::Item(item) => self.queue_item(index, item).await,
+        };
+        match queued {
+            Ok(queued) => Ok(Some(queued)),
+            Err(failure) => self.note(&plan.files[index], failure, plan.files.len()).map(|()| None),
+        }
+    }
+
+    fn show(&self, queued: &Queued) {
+        self.progress.around(|| match queued {
+            Queued::Track(track) => self.output.show(|| track.json(), || track.text()),
+            Queued::Item(reply) => room_library::show_queued(reply, self.output),
+        });
+    }
+}
+
+impl Queued {
+    fn entry(&self) -> u64 {
+        match self {
+            Self::Track(track) => track.entry,
+            Self::Item(reply) => reply.entry,
+        }
+    }
+}
+
+impl QueuedTrack {
+    fn json(&self) -> Value {
+        let Uploaded { track, bytes_sent, missing_ms } = &self.uploaded;
+        let mut object = json!({
+            "entry": self.entry,
+            "track": self.id.to_string(),
+            "title": track.title,
+            "artist": track.artist,
+            "frames": track.frames,
+            "sample_rate": track.sample_rate,
+            "bytes_sent": bytes_sent,
+            "missing_ms": missing_ms,
+        });
+        if let Some(song) = &self.song {
+            object["id"] = song.as_str().into();
+        }
+        object
+    }
+
+    fn text(&self) -> String {
+        let Uploaded { track, bytes_sent, missing_ms } = &self.uploaded;
+        let song = text::song(&track.title, &track.artist);
+        let note = match bytes_sent {
+            _ if self.is_earlier => "queued by the previous run".to_owned(),
+            _ if self.song.is_some() => "from the library".to_owned(),
+            0 => "the cluster had it already".to_owned(),
+            sent => format!("{} sent", text::bytes(*sent)),
+        };
+        let missing = match missing_ms {
+            0 => String::new(),
+            ms => format!("; the last {ms} ms are missing"),
+        };
+        format!("{:>4}  {song}  ({note}{missing})", self.entry)
+    }
+}

@@ -1,0 +1,83 @@
+//! Queues what `--find`, `--item` or `--all` name. Words may also stand for a decade, an episode or a station, which no search of the library returns.
+
+mod decade_songs;
+
+use futures_util::FutureExt;
+use jam_proto::wire::v1::Station;
+use serde_json::json;
+
+use self::decade_songs::DecadeSongs;
+use crate::commands::podcasts::Episodes;
+use crate::commands::stations;
+use crate::common::catalog::Catalog;
+use crate::common::room_library;
+use crate::error::Failure;
+use crate::options::target::Target;
+use crate::options::{AddItems, Options};
+use crate::print::output::Output;
+use crate::print::text;
+
+/// An exact name in the library wins. Then come a decade, an episode's exact name, any full match, and last a close match.
+pub(crate) async fn add(
+    options: &Options,
+    mut target: Target,
+    args: &AddItems,
+    output: Output,
+) -> Result<(), Failure> {
+    if let Some(id) = args.flags.item.iter().find(|id| stations::is_id(id)) {
+        if args.flags.item.len() > 1 {
+            return Err(Failure::Usage(
+                "a station plays in place of the queue; give it alone".into(),
+            ));
+        }
+        let station = stations::best(options, &mut target.cluster, id).boxed_local().await?;
+        return tune_in(options, target, &station, args, output).boxed_local().await;
+    }
+    let joined = args.flags.find.join(" ");
+    let words = joined.trim();
+    if words.is_empty() {
+        return room_library::add(options, target, args, output).boxed_local().await;
+    }
+    let mut catalog = Catalog::of(options, &target)?;
+    let best = catalog.search_widely(words, ("", &["genre"]), 0, 1).await?.rows.pop();
+    let full_match = best.filter(|row| !row.close);
+    if full_match.as_ref().is_none_or(|row| row.title.to_lowercase() != words.to_lowercase()) {
+        if let Some(songs) = DecadeSongs::find(&mut catalog, words, args.flags.shuffle).await? {
+            return songs.add(options, target, args, output).boxed_local().await;
+        }
+        // Guests and older nodes have no episodes, and the library must work without them.
+        if let Ok(episodes) = Episodes::load(options, output).boxed_local().await
+            && (episodes.has_name(words) || full_match.is_none() && episodes.has_match(words))
+        {
+            return episodes.add(target, words, args).boxed_local().await;
+        }
+        // A station silences the queue, so only `jam play` finds one by words. Older nodes have none.
+        if args.flags.now
+            && let Ok(found) =
+                stations::matching(options, &mut target.cluster, words).boxed_local().await
+            && let Some(station) = found.first()
+            && (stations::is_named(station, words) || full_match.is_none())
+        {
+            let station = stations::choose(&found, words)?;
+            return tune_in(options, target, station, args, output).boxed_local().await;
+        }
+    }
+    room_library::add(options, target, args, output).boxed_local().await
+}
+
+async fn tune_in(
+    options: &Options,
+    mut target: Target,
+    station: &Station,
+    args: &AddItems,
+    output: Output,
+) -> Result<(), Failure> {
+    if !args.dry_run {
+        return stations::play(options, &mut target, station, output).await;
+    }
+    output.show(
+        || json!({"id": station.id, "name": station.name}),
+        || format!("would tune in to {}", text::clean(&station.name)),
+    );
+    Ok(())
+}

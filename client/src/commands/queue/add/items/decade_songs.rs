@@ -1,0 +1,109 @@
+//! Plays or requests the songs of a decade.
+
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::Selection;
+use jam_proto::wire::v1::{Arrangement, ListRequest, Listing, QueueRequest};
+
+use crate::common::catalog::{Catalog, PAGE_ROWS};
+use crate::common::decade::Decade;
+use crate::common::once::RequestId;
+use crate::common::order::show::tell_wait;
+use crate::common::room_library;
+use crate::error::Failure;
+use crate::options::target::Target;
+use crate::options::{AddItems, Options};
+use crate::print::output::Output;
+use crate::print::rows;
+
+/// The songs of a decade, in the library or of one genre or artist.
+pub(super) struct DecadeSongs {
+    /// Empty: the whole library.
+    within: String,
+    title: String,
+    filter: Arrangement,
+    first_page: Listing,
+}
+
+impl DecadeSongs {
+    /// `None`: the words name no decade, or it has no songs.
+    pub async fn find(
+        catalog: &mut Catalog,
+        words: &str,
+        is_shuffled: bool,
+    ) -> Result<Option<Self>, Failure> {
+        let has_filters = catalog.cluster.status().level >= FeatureLevel::DAILY.0;
+        let Some(decade) = Decade::named_in(words).filter(|_| has_filters) else { return Ok(None) };
+        let mut title = format!("The {}s", decade.first_year);
+        let mut within = String::new();
+        if !decade.rest.is_empty() {
+            let group = match catalog.resolve_exactly(&decade.rest, "genre").await {
+                Err(_) => catalog.resolve_exactly(&decade.rest, "artist").await,
+                genre => genre,
+            };
+            // The search then takes the words as a title.
+            let Ok(group) = group else { return Ok(None) };
+            title = format!("{}s {}", decade.first_year, group.title);
+            within = group.id;
+        }
+        let filter = decade.filter();
+        let request = ListRequest {
+            r#type: "song".to_owned(),
+            within: within.clone(),
+            order: if is_shuffled { "random" } else { "album" }.to_owned(),
+            seed: rand::random(),
+            limit: PAGE_ROWS,
+            ..ListRequest::default()
+        };
+        let first_page = catalog.list_filtered(request, Some(&filter)).await?;
+        Ok((first_page.total > 0).then_some(Self { within, title, filter, first_page }))
+    }
+
+    pub async fn add(
+        self,
+        options: &Options,
+        mut target: Target,
+        args: &AddItems,
+        output: Output,
+    ) -> Result<(), Failure> {
+        let Listing { rows: songs, total } = &self.first_page;
+        if (args.dry_run || !args.flags.now) && *total as usize > songs.len() {
+            output.remark(&format!(
+                "these are {} of {total} songs; `jam play` with the same words plays all",
+                songs.len()
+            ));
+        }
+        if args.dry_run {
+            rows::show(output, songs, "");
+            return Ok(());
+        }
+        let id = RequestId::open(options, &target.cluster, &(&target.room, args))?;
+        let asked = QueueRequest { request: id.text.clone(), ..self.request(args) };
+        let queued = room_library::queue(options, &mut target, asked).await;
+        let reply = id.close(queued)?;
+        room_library::show_queued(&reply, output);
+        if !args.flags.now {
+            tell_wait(options, &mut target, reply.entry, output).await;
+        }
+        Ok(())
+    }
+
+    fn request(self, args: &AddItems) -> QueueRequest {
+        let mut request = QueueRequest {
+            shuffle: args.flags.shuffle,
+            title: self.title,
+            ..QueueRequest::default()
+        };
+        if args.flags.now {
+            let is_library = self.within.is_empty();
+            let arrangement = Arrangement { order: "album".to_owned(), ..self.filter };
+            request.when = "now".to_owned();
+            request.id = if is_library { Selection::Library.to_string() } else { self.within };
+            request.arrangement = Some(Box::new(arrangement));
+        } else {
+            // The library would replace the room's list even with a filter, so requests name their songs.
+            request.when = if args.next { "next" } else { "end" }.to_owned();
+            request.ids = self.first_page.rows.into_iter().map(|song| song.id).collect();
+        }
+        request
+    }
+}

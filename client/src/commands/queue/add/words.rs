@@ -1,0 +1,83 @@
+//! What the words of `jam add` and `jam play` stand for.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use jam_proto::playlists::LIKES;
+
+use crate::commands::stations;
+use crate::common::catalog::is_id;
+use crate::print::text;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Meaning {
+    Files,
+    Ids,
+    Search,
+}
+
+impl Meaning {
+    pub fn of(words: &[PathBuf]) -> Self {
+        let exists = |word: &PathBuf| {
+            !word.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound)
+        };
+        if words.iter().any(|word| exists(word) || looks_like_path(word)) {
+            Self::Files
+        } else if texts(words)
+            .iter()
+            .all(|word| word == LIKES || is_id(word) || stations::is_id(word))
+        {
+            Self::Ids
+        } else {
+            Self::Search
+        }
+    }
+}
+
+pub(super) fn texts(words: &[PathBuf]) -> Vec<String> {
+    words.iter().map(|word| word.to_string_lossy().into_owned()).collect()
+}
+
+/// The end of an error for a script, which gets no guesses.
+pub fn search_advice(words: &[PathBuf], is_now: bool) -> String {
+    let words = text::clean(&texts(words).join(" "));
+    let quoted = shlex::try_quote(&words).unwrap_or_default();
+    let verb = if is_now { "play" } else { "add" };
+    format!("`jam {verb} --find {quoted}` searches the library")
+}
+
+/// A mistyped path must not play whichever song resembles it. `AC/DC` and `R.E.M.` are not paths.
+fn looks_like_path(word: &Path) -> bool {
+    let Some(text) = word.to_str() else { return true };
+    let is_extension = |it: &str| {
+        (3..=4).contains(&it.len())
+            && it.starts_with(|c: char| c.is_ascii_alphabetic())
+            && it.chars().all(|c| c.is_ascii_alphanumeric())
+    };
+    let in_folder = text.split_once('/').is_some_and(|(first, rest)| {
+        first.is_empty()
+            || rest.is_empty()
+            || rest.contains(['/', '*'])
+            || Path::new(first).is_dir()
+    });
+    in_folder
+        || text.trim().is_empty()
+        || text.rsplit_once('.').is_some_and(|it| is_extension(it.1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mistyped_path_is_no_search() {
+        let meaning = |line: &str| Meaning::of(&Vec::from_iter(line.split('|').map(PathBuf::from)));
+        for line in ["typo.mp3", "typo/", "./typo", "/typo", "typo/*", "http://a/b", "blue|.", ""] {
+            assert_eq!(meaning(line), Meaning::Files, "{line}");
+        }
+        for line in ["AC/DC", "R.E.M.", "Mr. Blue", "blue|hour", "song-3|live", "Vol.100"] {
+            assert_eq!(meaning(line), Meaning::Search, "{line}");
+        }
+        assert_eq!(meaning("song-3|station-2|likes|album-0123456789abcdef"), Meaning::Ids);
+    }
+}

@@ -1,0 +1,127 @@
+//! `jam export`: the current song and all that follow, as a list that other players open.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use jam_link::Address;
+use jam_proto::event::Entry;
+use jam_proto::library::{ItemId, Selection};
+use jam_proto::wire::v1::{OrderPage, OrderRow};
+use serde_json::Value;
+
+use crate::commands::View;
+use crate::common::locations::{self, SOUND, Song};
+use crate::common::order::read;
+use crate::common::room_library;
+use crate::common::view::entry_json;
+use crate::error::{Failure, malformed};
+use crate::options::target::Target;
+use crate::options::{Options, RoomArg};
+use crate::print::output::Output;
+use crate::print::{rows, text};
+use crate::songs::playlist;
+
+/// A song of the list.
+struct Record {
+    song: Song,
+    object: Value,
+    title: String,
+    artist: String,
+    secs: f64,
+}
+
+pub(crate) async fn export(
+    options: &Options,
+    room: &RoomArg,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut target = Target::find(options, room.word()).await?;
+    let view = View::of(&mut target).await?;
+    let entries = view.room.queue_at(view.settled());
+    let all = match read::until(options, &mut target, |_| false).await? {
+        Some(order) => whole(&order, &entries),
+        None => {
+            room_library::warn_of_unqueued(&mut target, output).await;
+            entries.iter().map(|entry| Some(queued(entry, None))).collect()
+        }
+    };
+    let hidden = all.iter().filter(|record| record.is_none()).count();
+    let records: Vec<Record> = all.into_iter().flatten().collect();
+    let songs: Vec<Song> = records.iter().map(|record| record.song).collect();
+    let base = base_url(options, &target)?;
+    let locations = locations::find(options, &mut target.cluster, &base, &songs, output).await?;
+    if !output.is_json() {
+        output.line("#EXTM3U".to_owned());
+    }
+    for (record, location) in records.into_iter().zip(locations) {
+        let Record { song, mut object, title, artist, secs } = record;
+        object["url"] = song.url(&base).into();
+        object["location"] = location.as_str().into();
+        output.show(|| object, || playlist::record(&title, &artist, secs, &location));
+    }
+    if hidden > 0 {
+        output.warn(&format!("left out {} that you may not see", text::count(hidden, "song")));
+    }
+    Ok(())
+}
+
+/// The library's song at an exported address. On another cluster, the same id is another song.
+pub(super) fn item_at(address: &Path, target: &Target) -> Option<ItemId> {
+    let (_, address) = address.to_str()?.split('?').next()?.split_once("://")?;
+    let (node, id) = address.split_once(SOUND)?;
+    ItemId::parse(id).filter(|_| target.cluster.addresses().iter().any(|it| it.to_string() == node))
+}
+
+/// Any node that is up serves every song.
+fn base_url(options: &Options, target: &Target) -> Result<String, Failure> {
+    let status = target.cluster.status();
+    let is_down = |address: &Address| {
+        status.nodes.iter().any(|node| !node.alive && node.address == address.to_string())
+    };
+    let nodes = target.cluster.addresses();
+    let node = nodes.iter().find(|address| !is_down(address)).or(nodes.first());
+    let node = node.ok_or_else(|| malformed("a cluster without an address"))?;
+    let scheme = if options.reach()?.tls { "https" } else { "http" };
+    Ok(format!("{scheme}://{node}"))
+}
+
+/// `None` for a song that the user may not see.
+fn whole(order: &OrderPage, entries: &[Entry]) -> Vec<Option<Record>> {
+    let entries: BTreeMap<_, _> = entries.iter().map(|entry| (entry.id.0, entry)).collect();
+    // On repeat, the current song also ends the list.
+    let is_other = |row: &&OrderRow| order.current.as_ref().is_none_or(|it| it.row != row.row);
+    let song = |row: &OrderRow| match entries.get(&row.entry) {
+        Some(entry) => Some(queued(entry, row.song.as_ref().and_then(|it| ItemId::parse(&it.id)))),
+        None => unqueued(row),
+    };
+    order.current.iter().chain(order.rows.iter().filter(is_other)).map(song).collect()
+}
+
+fn queued(entry: &Entry, item: Option<ItemId>) -> Record {
+    Record {
+        song: Song::Track(entry.track, item),
+        object: entry_json(entry),
+        title: entry.title.clone(),
+        artist: entry.artist.clone(),
+        secs: entry.length().as_secs_f64(),
+    }
+}
+
+fn unqueued(row: &OrderRow) -> Option<Record> {
+    let listed = row.song.as_ref()?;
+    let song = match Selection::parse(&listed.id)? {
+        Selection::Song(item) => Song::Item(item),
+        Selection::Track(track) => Song::Track(track, None),
+        _ => return None,
+    };
+    let mut object = rows::json(listed);
+    object["entry"] = Value::Null;
+    object["added_by"] = row.by.as_str().into();
+    Some(Record {
+        song,
+        object,
+        title: listed.title.clone(),
+        artist: listed.artist.clone(),
+        secs: listed.length_ms as f64 / 1e3,
+    })
+}

@@ -1,0 +1,234 @@
+//! Finds songs of a room's queue by their titles, for the commands that take entry numbers.
+
+use jam_proto::order::RowId;
+use jam_proto::wire::v1::{OrderPage, OrderRow};
+
+use crate::commands::View;
+use crate::common::catalog::PAGE_ROWS;
+use crate::common::order::read;
+use crate::error::Failure;
+use crate::options::target::Target;
+use crate::options::{self, Entries, MoveRow, Options, OrderVerb, RoomArg};
+use crate::print::text;
+
+/// An error names so many candidates.
+const NAMED_MAX: usize = 5;
+
+/// Of songs with the same title, the first of these is meant. A request is usually also in a shuffle of the library.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Section {
+    Requested,
+    Queued,
+    /// It has no entry yet, so only `jam queue --all` shows it.
+    Later,
+}
+
+struct Song {
+    /// Its entry number, or else its row id.
+    id: String,
+    title: String,
+    artist: String,
+    section: Section,
+}
+
+/// Replaces the titles in a command with entry numbers or row ids.
+pub(crate) async fn resolve_in(options: &Options, verb: &mut OrderVerb) -> Result<(), Failure> {
+    match verb {
+        OrderVerb::Upvote { room, row, .. } => resolve_rows(options, room, vec![row]).await,
+        OrderVerb::Move(MoveRow { room, row, before, after, .. }) => {
+            let rows = [Some(row), before.as_mut(), after.as_mut()];
+            resolve_rows(options, room, rows.into_iter().flatten().collect()).await
+        }
+        OrderVerb::RemoveGroups(words) if !words.iter().all(|word| is_number(word)) => {
+            let typed = words.clone();
+            let (mut target, rest) = Target::find_in(options, &typed, |it| is_number(it)).await?;
+            words.truncate(typed.len() - rest.len());
+            words.extend(resolve(options, &mut target, rest).await?);
+            Ok(())
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The words are one title, or else each is a number, a range, a row id or a whole title.
+pub(super) async fn resolve(
+    options: &Options,
+    target: &mut Target,
+    words: &[String],
+) -> Result<Vec<String>, Failure> {
+    if words.iter().all(|word| is_number(word)) {
+        return Ok(words.to_vec());
+    }
+    let phrase = words.join(" ");
+    let songs = songs(options, target, &phrase).await?;
+    if let Some(id) = choose(&songs, &phrase, options.may_guess())? {
+        return Ok(vec![id]);
+    }
+    let resolve_word = |word: &String| {
+        match is_number(word) {
+        true => Ok(word.clone()),
+        false => choose(&songs, word, false)?.ok_or_else(|| {
+            Failure::Usage(format!(
+                "no song of the queue is called '{}'; give its whole title, or its entry number from `jam queue`",
+                text::clean(&phrase)
+            ))
+        }),
+    }
+    };
+    words.iter().map(resolve_word).collect()
+}
+
+/// The first row follows the room on the command line.
+async fn resolve_rows(
+    options: &Options,
+    room: &mut RoomArg,
+    mut rows: Vec<&mut String>,
+) -> Result<(), Failure> {
+    let is_title = |word: &str| options::row(word).is_err();
+    if !rows.iter().any(|row| is_title(row)) {
+        return Ok(());
+    }
+    // Without quotes, the first of a title's two words is in the room's place.
+    if let Some(word) = room.word().filter(|_| is_title(rows[0]))
+        && Target::find_if_room(options, word, false).await?.is_none()
+    {
+        rows[0].insert_str(0, &format!("{word} "));
+        *room = RoomArg::default();
+    }
+    let mut target = Target::find(options, room.word()).await?;
+    for row in rows {
+        let found = resolve(options, &mut target, std::slice::from_ref(&*row)).await?;
+        *row = found.concat();
+    }
+    Ok(())
+}
+
+fn is_number(word: &str) -> bool {
+    Entries::parse(word).is_ok() || RowId::parse(word).is_some()
+}
+
+/// All that will play. A long list is read only until it has this title.
+async fn songs(options: &Options, target: &mut Target, title: &str) -> Result<Vec<Song>, Failure> {
+    let is_enough = |order: &OrderPage| {
+        let last_page = songs_of(order, order.rows.len().saturating_sub(PAGE_ROWS as usize));
+        order.rows.len() >= order.requests as usize
+            && !matches!(choose(&last_page, title, options.may_guess()), Ok(None))
+    };
+    if let Some(order) = read::until(options, target, is_enough).await? {
+        return Ok(songs_of(&order, 0));
+    }
+    let view = View::of(target).await?;
+    let queue = view.room.queue_at(view.settled());
+    let songs = queue.iter().map(|entry| Song {
+        id: entry.id.to_string(),
+        title: entry.title.clone(),
+        artist: entry.artist.clone(),
+        section: Section::Queued,
+    });
+    Ok(songs.collect())
+}
+
+/// The current song, and the waiting ones from this index on.
+fn songs_of(order: &OrderPage, from: usize) -> Vec<Song> {
+    let current = order.current.iter().map(|row| Song::of(row, Section::Queued));
+    let waiting = order.rows[from..].iter().map(|row| match (row.section.as_str(), row.entry) {
+        ("request", _) => Song::of(row, Section::Requested),
+        (_, 0) => Song::of(row, Section::Later),
+        _ => Song::of(row, Section::Queued),
+    });
+    current.chain(waiting).collect()
+}
+
+/// The song with this whole name. If `may_guess`, some words of the name are enough for a song that `jam queue` shows.
+fn choose(songs: &[Song], typed: &str, may_guess: bool) -> Result<Option<String>, Failure> {
+    if typed.trim().is_empty() {
+        return Ok(None);
+    }
+    let mut found: Vec<&Song> = songs.iter().filter(|song| song.is_named(typed)).collect();
+    let first = found.iter().map(|song| song.section).min();
+    found.retain(|song| Some(song.section) == first);
+    if found.is_empty() && may_guess {
+        found.extend(songs.iter().filter(|it| it.section != Section::Later && it.has_words(typed)));
+    }
+    if found.len() > 1 {
+        let named = found.iter().take(NAMED_MAX).map(|it| format!("{} ({})", it.id, it.name()));
+        return Err(Failure::Usage(format!(
+            "'{}' is ambiguous; give one of {}",
+            text::clean(typed),
+            named.collect::<Vec<_>>().join(", ")
+        )));
+    }
+    Ok(found.first().map(|song| song.id.clone()))
+}
+
+impl Song {
+    fn of(row: &OrderRow, section: Section) -> Self {
+        let song = row.song.as_ref();
+        Self {
+            id: if row.entry == 0 { row.row.clone() } else { row.entry.to_string() },
+            title: song.map(|it| it.title.clone()).unwrap_or_default(),
+            artist: song.map(|it| it.artist.clone()).unwrap_or_default(),
+            section,
+        }
+    }
+
+    fn name(&self) -> String {
+        text::song(&self.title, &self.artist)
+    }
+
+    fn is_named(&self, typed: &str) -> bool {
+        let typed = typed.trim().to_lowercase();
+        self.title.to_lowercase() == typed || self.name().to_lowercase() == typed
+    }
+
+    /// Only whole words count, so that a typo removes no other song.
+    fn has_words(&self, typed: &str) -> bool {
+        let words = |text: &str| -> Vec<String> {
+            let parts = text.split(|c: char| !c.is_alphanumeric());
+            parts.filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
+        };
+        let name = words(&self.name());
+        let typed = words(typed);
+        typed.iter().any(|word| word.contains(char::is_alphabetic))
+            && typed.iter().all(|word| name.contains(word))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_title_names_one_song_or_none() {
+        let songs = [
+            ("1", "Wooden Orchard", Section::Queued),
+            ("2", "Wooden Orchard", Section::Requested),
+            ("3", "Blue Hour", Section::Requested),
+            ("4", "Blue Hour (Live)", Section::Queued),
+            ("5", "0", Section::Queued),
+            ("l9", "Far Away", Section::Later),
+        ];
+        let songs = songs.map(|(id, title, section)| Song {
+            id: id.to_owned(),
+            title: title.to_owned(),
+            artist: "Mara".to_owned(),
+            section,
+        });
+        for (typed, may_guess, expected) in [
+            ("wooden orchard", false, Some("2")),
+            ("BLUE HOUR", true, Some("3")),
+            ("far away", false, Some("l9")),
+            ("mara live", true, Some("4")),
+            ("mara live", false, None),
+            ("liv", true, None),
+            ("far", true, None),
+            ("-0", true, None),
+            (" ", true, None),
+        ] {
+            let chosen = choose(&songs, typed, may_guess).expect(typed);
+            assert_eq!(chosen.as_deref(), expected, "{typed}");
+        }
+        let ambiguous = choose(&songs, "blue", true).expect_err("two songs").to_string();
+        assert!(ambiguous.contains("3 (Mara — Blue Hour), 4 ("), "{ambiguous}");
+    }
+}

@@ -1,0 +1,52 @@
+//! `jam room open-sources`: the restricted sources that a room's guests and automatic picks may use.
+
+use jam_proto::wire::v1::{ChangeRoomRequest, RoomLibrary, SourceNames};
+use serde_json::json;
+
+use crate::common::room_library;
+use crate::error::Failure;
+use crate::options::Options;
+use crate::options::target::Target;
+use crate::print::output::Output;
+use crate::print::text;
+
+pub const NAME: &str = "open-sources";
+const NONE: &str = "none";
+
+/// Its line of `jam room`, if the user has a restricted source.
+pub fn row(room: &RoomLibrary) -> Option<[String; 3]> {
+    let open = room.restricted_sources.iter().filter(|source| source.open);
+    let names: Vec<&str> = open.map(|source| source.name.as_str()).collect();
+    let value = if names.is_empty() { NONE.to_owned() } else { text::clean(&names.join(",")) };
+    let meaning = "restricted sources that guests and automatic picks may use";
+    (!room.restricted_sources.is_empty()).then(|| [NAME.to_owned(), value, meaning.to_owned()])
+}
+
+/// `value` is `none`, or names with commas between them.
+pub async fn set(
+    options: &Options,
+    word: Option<&str>,
+    value: &str,
+    output: Output,
+) -> Result<(), Failure> {
+    let target = &mut Target::find(options, word).await?;
+    let known = room_library::read(target).await?.restricted_sources;
+    let names = match value {
+        NONE => Vec::new(),
+        // An older node would ignore the request.
+        _ if known.is_empty() => {
+            let why = "you have no restricted source, or the cluster is below feature level 12; see `jam library status`";
+            return Err(Failure::Usage(why.to_owned()));
+        }
+        name if known.iter().any(|source| source.name == name) => vec![name.to_owned()],
+        names => names.split(',').map(|name| name.trim().to_owned()).collect(),
+    };
+    let request =
+        ChangeRoomRequest { open_sources: Some(SourceNames { names }), ..Default::default() };
+    room_library::change(options, target, request).await?;
+    output.show(
+        || json!({"room": target.room.as_str(), "setting": NAME, "value": value}),
+        || format!("set {NAME} to {value}"),
+    );
+    Ok(())
+}

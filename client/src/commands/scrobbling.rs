@@ -1,0 +1,269 @@
+//! `jam scrobble`: connects ListenBrainz and Last.fm, and shows how the sending goes.
+
+use std::io::{IsTerminal, Read, stdin};
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::scrobbling_client::ScrobblingClient;
+use jam_proto::wire::v1::{self as wire, AddScrobblerRequest, Scrobbler, ScrobblerList};
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+
+use crate::common::once;
+use crate::common::prompt::confirm;
+use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
+use crate::options::{Options, ScrobbleVerb};
+use crate::print::{dates, text};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
+const APPROVAL_TIMEOUT: Duration = Duration::from_secs(600);
+/// More than any token has, also in UTF-16.
+const SECRET_BYTES_MAX: u64 = 2_000;
+const HISTORY_OFF: &str =
+    "your history is off, so nothing new is sent; `jam privacy history on` turns it on";
+
+pub(super) async fn run(options: &Options, verb: Option<ScrobbleVerb>) -> Result<(), Failure> {
+    match verb {
+        None | Some(ScrobbleVerb::List) => show(options).await,
+        Some(ScrobbleVerb::Connect { service, address }) => {
+            connect(options, service, address).await
+        }
+        Some(ScrobbleVerb::Disconnect { name }) => disconnect(options, &name).await,
+        Some(ScrobbleVerb::LastfmKey { api_key, address }) => {
+            set_lastfm_key(options, api_key, address.unwrap_or_default()).await
+        }
+    }
+}
+
+async fn show(options: &Options) -> Result<(), Failure> {
+    let output = options.output();
+    let list = list(options, &mut options.find().await?).await?;
+    for scrobbler in &list.scrobblers {
+        output.show(|| to_json(scrobbler), || describe(scrobbler));
+    }
+    if list.scrobblers.is_empty() {
+        output.remark("no service is connected; try `jam scrobble connect listenbrainz`");
+    } else if list.is_history_off {
+        output.remark(HISTORY_OFF);
+    }
+    Ok(())
+}
+
+async fn connect(options: &Options, service: String, url: Option<String>) -> Result<(), Failure> {
+    let output = options.output();
+    if service == "lastfm" && url.is_some() {
+        let why = "leave out the address; an operator sets it with `jam scrobble lastfm-key`";
+        return Err(Failure::Usage(why.to_owned()));
+    }
+    let mut cluster = options.find().await?;
+    // This also refuses somebody without an account, before they look for their token.
+    let is_history_off = list(options, &mut cluster).await?.is_history_off;
+    let token = match service.as_str() {
+        "lastfm" => authorize(options, &mut cluster).await?,
+        _ => read_secret("user token")?,
+    };
+    let url = url.unwrap_or_default();
+    let asked = AddScrobblerRequest { service, url, token, request: String::new() };
+    let deadline = Instant::now() + APPROVAL_TIMEOUT;
+    let added = loop {
+        let reply =
+            once::change(options, &mut cluster, "the connection", &asked, async |node, request| {
+                let asked = AddScrobblerRequest { request, ..asked.clone() };
+                node.service(ScrobblingClient::new).add(asked).await
+            })
+            .await?;
+        if let Some(added) = reply.added {
+            break added;
+        }
+        if Instant::now() >= deadline {
+            let why = "access was not allowed within 10 minutes; run the command again";
+            return Err(Failure::refused(ErrorCode::Invalid, why));
+        }
+        sleep(POLL_INTERVAL).await;
+    };
+    output.show(|| to_json(&added), || format!("Your plays now go to {}.", name(&added)));
+    if is_history_off {
+        output.warn(HISTORY_OFF);
+    }
+    Ok(())
+}
+
+/// Shows the link at which the person allows access, and returns its token.
+async fn authorize(options: &Options, cluster: &mut ClusterConnection) -> Result<String, Failure> {
+    cluster.allow_slow_answers();
+    let asked = wire::AuthorizeLastFmRequest {};
+    let wire::LastFmAuthorization { url, token } = cluster
+        .ask("the link", async |node, _| node.service(ScrobblingClient::new).authorize(asked).await)
+        .await?;
+    options.output().show(
+        || json!({"type": "authorization", "url": url}),
+        || {
+            format!(
+                "Open this link and allow access. This command waits for that.\n{}",
+                text::clean(&url)
+            )
+        },
+    );
+    Ok(token)
+}
+
+async fn disconnect(options: &Options, word: &str) -> Result<(), Failure> {
+    let mut cluster = options.find().await?;
+    let own = list(options, &mut cluster).await?.scrobblers;
+    let found = find(&own, word)?;
+    let waiting = text::count(found.waiting as usize, "play");
+    let question = format!(
+        "`jam scrobble connect` replaces a token and keeps the plays that wait.\nDisconnect {}, and never send {waiting}?",
+        name(found)
+    );
+    confirm(&question, found.waiting == 0)?;
+    let asked = wire::RemoveScrobblerRequest { id: found.id };
+    once::send(options, &mut cluster, "the disconnection", async |node| {
+        node.service(ScrobblingClient::new).remove(asked).await
+    })
+    .await?;
+    let said = || format!("Your plays no longer go to {}.", name(found));
+    options.output().show(|| json!({"disconnected": found.url, "unsent": found.waiting}), said);
+    if found.waiting > 0 {
+        options.output().warn(&format!("{waiting} had not been sent, and never will be"));
+    }
+    Ok(())
+}
+
+async fn set_lastfm_key(options: &Options, api_key: String, url: String) -> Result<(), Failure> {
+    let asked = match api_key.as_str() {
+        "none" => wire::SetLastFmKeyRequest::default(),
+        _ => wire::SetLastFmKeyRequest { secret: read_secret("shared secret")?, api_key, url },
+    };
+    let mut cluster = options.find().await?;
+    let list = once::send(options, &mut cluster, "the key", async |node| {
+        node.service(ScrobblingClient::new).set_key(asked.clone()).await
+    })
+    .await?;
+    let said = match list.has_lastfm_key {
+        true => "People can now connect Last.fm.",
+        false => "The key is removed. Plays for Last.fm wait until there is a new one.",
+    };
+    options.output().show(|| json!({"has_lastfm_key": list.has_lastfm_key}), || said.to_owned());
+    Ok(())
+}
+
+async fn list(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+) -> Result<ScrobblerList, Failure> {
+    let asked = wire::ListScrobblersRequest {};
+    cluster.extend(options.deadline);
+    cluster
+        .ask("the lookup", async |node, _| node.service(ScrobblingClient::new).list(asked).await)
+        .await
+}
+
+/// By its address or title, or else by its API.
+fn find<'a>(own: &'a [Scrobbler], word: &str) -> Result<&'a Scrobbler, Failure> {
+    let is_word =
+        |text: &str| text.trim_end_matches('/').eq_ignore_ascii_case(word.trim_end_matches('/'));
+    let mut found = Vec::from_iter(own.iter().filter(|it| is_word(&it.url) || is_word(&it.title)));
+    if found.is_empty() {
+        found.extend(own.iter().filter(|it| is_word(&it.service)));
+    }
+    let why = match found[..] {
+        [only] => return Ok(only),
+        [] => "you have no service of this name; `jam scrobble` shows yours",
+        _ => "several of your services have this name; give the address that `jam scrobble` shows",
+    };
+    Err(Failure::refused(ErrorCode::Invalid, why))
+}
+
+/// A secret never stands on the command line, where other users would see it.
+fn read_secret(what: &str) -> Result<String, Failure> {
+    let read = if stdin().is_terminal() {
+        rpassword::prompt_password(format!("Paste the {what} (it stays hidden): "))
+    } else {
+        let mut bytes = Vec::new();
+        stdin()
+            .take(SECRET_BYTES_MAX)
+            .read_to_end(&mut bytes)
+            .map(|_| jam_files::decode_text(&bytes))
+    };
+    match read.map_err(|error| Failure::local(format!("can't read the {what}"), error))?.trim() {
+        "" => Err(Failure::Usage(format!(
+            "the {what} is missing; paste it, or pass it by standard input"
+        ))),
+        secret => Ok(secret.to_owned()),
+    }
+}
+
+fn to_json(scrobbler: &Scrobbler) -> Value {
+    let mut object = json!(scrobbler);
+    object["type"] = "scrobbler".into();
+    object
+}
+
+fn name(scrobbler: &Scrobbler) -> String {
+    match scrobbler.user.is_empty() {
+        true => text::clean(&scrobbler.title),
+        false => text::clean(&format!("{} as {}", scrobbler.title, scrobbler.user)),
+    }
+}
+
+fn describe(it: &Scrobbler) -> String {
+    let plays = |count: u64| text::count(count as usize, "play");
+    let mut lines = vec![format!("{} sent, {} waiting", plays(it.sent), it.waiting)];
+    if it.sent > 0 {
+        lines.push(format!("last sent {}", dates::minute(it.sent_unix)));
+    }
+    if it.state == "needs_token" {
+        let is_own_server = it.service == "listenbrainz" && it.title != "ListenBrainz";
+        let address = if is_own_server { format!(" {}", it.url) } else { String::new() };
+        lines.push(format!("stopped: {}", it.problem));
+        lines.push(format!("to go on, run `jam scrobble connect {}{address}`", it.service));
+    } else if !it.problem.is_empty() {
+        lines.push(format!("delayed, and Jam keeps trying: {}", it.problem));
+    }
+    if it.rejected > 0 {
+        lines.push(format!("{} rejected; the last was {}", plays(it.rejected), it.rejection));
+    }
+    if it.dropped > 0 {
+        lines.push(format!("{} dropped, because too many were waiting", plays(it.dropped)));
+    }
+    let lines = Vec::from_iter(lines.iter().map(|line| text::clean(line)));
+    format!("{} ({})\n  {}", name(it), text::clean(&it.url), lines.join("\n  "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn server(title: &str, url: &str) -> Scrobbler {
+        let service = "listenbrainz".to_owned();
+        Scrobbler { service, title: title.into(), url: url.into(), ..Scrobbler::default() }
+    }
+
+    #[test]
+    fn a_service_is_found_by_its_title_its_address_or_its_api() {
+        let own = [
+            server("nas", "http://nas/a"),
+            server("nas", "http://nas/b"),
+            server("ListenBrainz", "x"),
+        ];
+        let url = |own: &[Scrobbler], word: &str| find(own, word).ok().map(|it| it.url.clone());
+        assert_eq!(url(&own, "listenbrainz").as_deref(), Some("x"));
+        assert_eq!(url(&own, "http://nas/b/").as_deref(), Some("http://nas/b"));
+        assert_eq!(url(&own[..1], "listenbrainz").as_deref(), Some("http://nas/a"));
+        assert_eq!([url(&own, "nas"), url(&own, "lastfm")], [None, None]);
+    }
+
+    #[test]
+    fn a_refused_token_is_shown_with_the_command_that_replaces_it() {
+        let state = "needs_token".to_owned();
+        let shown = describe(&Scrobbler {
+            state,
+            problem: "no\u{1b}[2J".into(),
+            ..server("nas", "http://nas")
+        });
+        assert!(shown.contains("`jam scrobble connect listenbrainz http://nas`"), "{shown}");
+        assert!(!shown.contains('\u{1b}'));
+    }
+}

@@ -1,0 +1,143 @@
+//! `jam speakers share`, `unshare` and `take-back`, and the question before a takeover.
+
+use std::io::{IsTerminal, stdin};
+
+use crossterm::terminal::is_raw_mode_enabled;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::level::FeatureLevel;
+use jam_proto::wire::v1::{self as wire, HouseSpeaker, SpeakerList};
+use serde_json::json;
+
+use super::list;
+use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
+use crate::net::invite_link::InviteLink;
+use crate::options::Options;
+use crate::print::text;
+
+/// With `withdraw` and no accounts, it withdraws every share, or gives up the user's own one.
+pub(super) async fn share(
+    options: &Options,
+    name: &str,
+    mut accounts: Vec<String>,
+    withdraw: bool,
+) -> Result<(), Failure> {
+    let mut cluster = list::connect(options).await?;
+    let mut list = read(&mut cluster).await?;
+    let speaker = named(&list, name)?.clone();
+    if accounts.iter().any(|account| account.trim().is_empty()) {
+        return Err(Failure::Usage("an account's name can't be empty".to_owned()));
+    }
+    if accounts.is_empty() {
+        accounts.push(if speaker.is_own { String::new() } else { options.user()? });
+    }
+    for account in accounts {
+        let speaker = speaker.id.clone();
+        let request =
+            wire::ShareSpeakerRequest { speaker, account, withdraw, invite: String::new() };
+        list = send(&mut cluster, request).await?;
+    }
+    let now = list.house.into_iter().find(|it| it.id == speaker.id).unwrap_or_default();
+    let name = text::clean(&speaker.name);
+    let summary = match text::clean(&now.shared_with.join(", ")) {
+        _ if !speaker.is_own => format!("You can no longer use {name}."),
+        names if names.is_empty() => format!("Only you can use {name}."),
+        names => format!("{name} is shared with {names}."),
+    };
+    let object = json!({"id": speaker.id, "name": speaker.name, "shared_with": now.shared_with});
+    options.output().show(|| object, || summary);
+    Ok(())
+}
+
+pub(super) async fn invite(options: &Options, name: &str, link: &str) -> Result<(), Failure> {
+    let no_link = |_| Failure::Usage("--invite takes a link from `jam people invite`".to_owned());
+    let invite = hex::encode(link.parse::<InviteLink>().map_err(no_link)?.secret.id().0);
+    let mut cluster = list::connect(options).await?;
+    let list = read(&mut cluster).await?;
+    let speaker = own(&list, name)?;
+    let object = json!({"id": speaker.id, "name": speaker.name, "invite": invite});
+    let id = speaker.id.clone();
+    send(&mut cluster, wire::ShareSpeakerRequest { speaker: id, invite, ..Default::default() })
+        .await?;
+    let name = text::clean(&speaker.name);
+    options
+        .output()
+        .show(|| object, || format!("Accounts that register with this link can use {name}."));
+    Ok(())
+}
+
+pub(super) async fn take_back(options: &Options, name: &str) -> Result<(), Failure> {
+    let mut cluster = list::connect(options).await?;
+    let list = read(&mut cluster).await?;
+    let speaker = own(&list, name)?;
+    let name = text::clean(&speaker.name);
+    let mut summary = format!("Nobody has borrowed {name}.");
+    if speaker.is_borrowed {
+        let id = speaker.id.clone();
+        let stop = wire::AdjustSpeakerRequest { speaker: id, stop: true, ..Default::default() };
+        list::adjust(&mut cluster, stop).await?;
+        summary = format!("{name} is yours again.");
+    }
+    let from = speaker.is_borrowed.then_some(&speaker.user);
+    let object = json!({"id": speaker.id, "name": speaker.name, "taken_from": from});
+    options.output().show(|| object, || summary);
+    Ok(())
+}
+
+/// Without a terminal, and within the full screen, only `--take-over` agrees.
+pub(super) fn confirm_takeover(options: &Options, speaker: &HouseSpeaker) -> Result<(), Failure> {
+    let in_use = text::clean(&format!("{} is using {}", speaker.user, speaker.name));
+    if options.json || !stdin().is_terminal() || is_raw_mode_enabled().unwrap_or(false) {
+        let why = format!("{in_use}; add --take-over to interrupt them");
+        return Err(Failure::refused(ErrorCode::NotConfirmed, why));
+    }
+    eprint!("{in_use}. Take it over? [y/N] ");
+    let answer = stdin().lines().next().and_then(Result::ok).unwrap_or_default();
+    match answer.trim().to_lowercase().as_str() {
+        "y" | "yes" => Ok(()),
+        _ => Err(Failure::refused(ErrorCode::NotConfirmed, "nothing was changed")),
+    }
+}
+
+/// Below its feature level no speaker can be shared, and the list alone would not say why.
+async fn read(cluster: &mut ClusterConnection) -> Result<SpeakerList, Failure> {
+    let list = list::read(cluster).await?;
+    let in_force = cluster.status().level;
+    if list.house.is_empty() && in_force < FeatureLevel::HOUSE.0 {
+        let why = format!(
+            "sharing speakers needs feature level {}, and level {in_force} is in force; upgrade every machine and, if the level is held, run `jam cluster feature-level raise`",
+            FeatureLevel::HOUSE
+        );
+        return Err(Failure::refused(ErrorCode::LevelNeeded, why));
+    }
+    Ok(list)
+}
+
+async fn send(
+    cluster: &mut ClusterConnection,
+    request: wire::ShareSpeakerRequest,
+) -> Result<SpeakerList, Failure> {
+    cluster
+        .edit("the share", &mut false, async |node, _| node.speakers().share(request.clone()).await)
+        .await
+}
+
+/// By its id or its whole name. It need not be running. The user's own one comes first.
+fn named<'a>(list: &'a SpeakerList, word: &str) -> Result<&'a HouseSpeaker, Failure> {
+    let folded = word.to_lowercase();
+    let fitting =
+        list.house.iter().filter(|it| it.id == folded || it.name.to_lowercase() == folded);
+    fitting.max_by_key(|speaker| speaker.is_own).ok_or_else(|| {
+        let why = "is no speaker that can be shared; only `jam host`, `jam listen --headless` and `jam bridge` can, and one that has run since before the upgrade needs a restart";
+        Failure::refused(ErrorCode::Invalid, format!("'{}' {why}", text::clean(word)))
+    })
+}
+
+fn own<'a>(list: &'a SpeakerList, word: &str) -> Result<&'a HouseSpeaker, Failure> {
+    let speaker = named(list, word)?;
+    if !speaker.is_own {
+        let why = format!("only {}, its owner, can do this", text::clean(&speaker.owner));
+        return Err(Failure::refused(ErrorCode::NotAllowed, why));
+    }
+    Ok(speaker)
+}

@@ -1,0 +1,18 @@
+//! What the commands share.
+
+pub(crate) mod catalog;
+pub(crate) mod decade;
+pub(crate) mod edit;
+pub(crate) mod file_failures;
+pub(crate) mod hosted;
+pub(crate) mod locations;
+pub(crate) mod look;
+pub(crate) mod once;
+pub(crate) mod order;
+pub(crate) mod order_editor;
+pub(crate) mod preparation;
+pub(crate) mod progress;
+pub(crate) mod prompt;
+pub(crate) mod remarks;
+pub(crate) mod room_library;
+pub(crate) mod view;

@@ -1,0 +1,391 @@
+//! Commands that change a room by one edit. They look at the room first, so that they can name the current
+//! song: if the room has moved on by the time that they take effect, nothing happens and the user hears why.
+
+mod current;
+mod order;
+mod rules;
+
+use std::time::Duration;
+
+use jam_proto::command::{Command, Rejection};
+use jam_proto::error_code::ErrorCode;
+use jam_proto::event::Entry;
+use jam_proto::ids::{EntryId, Revision, RoomCode, check_room_name};
+use jam_proto::time::{Flicks, SharedTime};
+use jam_proto::wire::v1::OrderPage;
+use serde_json::{Value, json};
+use tokio::time::{sleep, timeout};
+
+use self::current::{live_named, pause, play};
+use super::order::{read, show};
+use super::view::View;
+use crate::error::Failure;
+use crate::join::Seen;
+use crate::listener::reaction::{live_meant_by_skip, meant_by_skip};
+use crate::net::session::{Session, Settled};
+use crate::options::target::Target;
+use crate::options::{MoveArgs, Options, SeekTo};
+use crate::print::output::Output;
+use crate::print::text;
+
+/// The only step of a command line with one edit.
+const STEP: &str = "edit";
+const COPY_TIMEOUT: Duration = Duration::from_secs(5);
+const COPY_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Who edits which room, and where the result goes.
+pub(crate) struct Editor<'a> {
+    options: &'a Options,
+    target: Target,
+    output: Output,
+    /// The room for the next edit, if it need not be asked for.
+    seen: Option<View>,
+    /// The revision that a room must have to show all edits that were made here. `None`: the last edit failed, so that is not known.
+    edited: Option<Revision>,
+}
+
+/// What to send, and what to say once it is done.
+struct Edit {
+    command: Command,
+    done: String,
+    /// What to say if it is refused with this code. Rooms know songs by their numbers, people by their names.
+    refused: Option<(ErrorCode, String)>,
+}
+
+impl Edit {
+    fn new(command: Command, done: impl Into<String>) -> Result<Self, Failure> {
+        Ok(Self { command, done: done.into(), refused: None })
+    }
+}
+
+impl<'a> Editor<'a> {
+    /// For the room that `word` names; without one, for the default.
+    pub(crate) async fn open(
+        options: &'a Options,
+        word: Option<&str>,
+        output: Output,
+    ) -> Result<Self, Failure> {
+        Ok(Self::of(options, Target::find(options, word).await?, output))
+    }
+
+    /// For a room that was found.
+    pub(crate) fn of(options: &'a Options, target: Target, output: Output) -> Self {
+        Self { options, target, output, seen: None, edited: Some(Revision(0)) }
+    }
+
+    /// Gets ready for one more edit at the listener's home node. What a listener has `seen` saves a round trip.
+    pub(crate) async fn go_on(&mut self, seen: Option<Seen>) {
+        let cluster = &mut self.target.cluster;
+        cluster.extend(self.options.deadline);
+        if !cluster.use_home() {
+            // The node in use may hang. If no other one answers, the edit says so.
+            let _ = cluster.refind().await;
+        }
+        let is_current = |seen: &Seen| self.edited.is_some_and(|last| seen.room.revision() >= last);
+        self.seen = seen.filter(is_current).map(|seen| View::at(&seen.room, seen.now));
+    }
+
+    /// Holds no connection until the next edit.
+    pub(crate) fn release(&mut self) {
+        self.target.cluster.release();
+    }
+
+    /// `jam play`
+    pub(crate) async fn play(&mut self) -> Result<(), Failure> {
+        let (settled, done) = self.settle("play", "playing", play).await?;
+        let order = self.order().await;
+        let awaited = order.as_ref().and_then(show::awaited);
+        let awaited = awaited.map(|song| format!("playing {song} as soon as it is copied"));
+        self.show(&settled, awaited.or_else(|| text::evening_over(order.as_ref())).unwrap_or(done));
+        Ok(())
+    }
+
+    /// `jam pause`
+    pub(crate) async fn pause(&mut self) -> Result<(), Failure> {
+        self.edit("pause", "paused", pause).await
+    }
+
+    /// `jam toggle`
+    pub(crate) async fn toggle(&mut self) -> Result<(), Failure> {
+        let toggle = |view: &View| if view.room.is_sounding() { pause(view) } else { play(view) };
+        self.edit("toggle", "paused or played", toggle).await
+    }
+
+    /// `jam seek`
+    pub(crate) async fn seek(&mut self, to: SeekTo) -> Result<(), Failure> {
+        let seek = |view: &View| {
+            if let Some(live) = view.room.current_live() {
+                // The room says why it refuses.
+                let command = Command::Seek { entry: live.stream, position: Flicks::ZERO };
+                return Edit::new(command, "moved to the position");
+            }
+            let current = view.current();
+            let entry = current.entry.ok_or_else(|| nothing_current(view, "seek in"))?;
+            let position = to.from(current.position, entry.length());
+            let command = Command::Seek { entry: entry.id, position };
+            Edit::new(
+                command,
+                format!("at {} of {}", text::clock(position), text::entry_song(&entry)),
+            )
+        };
+        self.edit(&format!("seek {to:?}"), "moved to the position", seek).await
+    }
+
+    /// `jam skip`; `entry`: only if this one is current.
+    pub(crate) async fn skip(&mut self, entry: Option<EntryId>) -> Result<(), Failure> {
+        let intent = entry.map_or_else(|| "skip".to_owned(), |entry| format!("skip {entry}"));
+        let user = self.options.user()?;
+        let awaited = self.awaited().await;
+        let skip = |view: &View| {
+            let live = match entry {
+                Some(_) => live_named(view, entry),
+                None => live_meant_by_skip(&view.room, &user, view.now()),
+            };
+            if let Some(live) = live {
+                let done = format!("skipped {}", text::clean(&live.name));
+                return Edit::new(Command::Skip { entry: live.stream }, done);
+            }
+            let shown = meant_by_skip(&view.room, &user, view.now());
+            let id = match entry {
+                Some(id) => id,
+                None if shown.is_none() && view.current().entry.is_some() => {
+                    let message = "the live sound is already skipped; nothing else was skipped";
+                    return Err(Failure::refused(ErrorCode::AlreadySkipped, message));
+                }
+                None if shown.is_none() && awaited.is_some() => {
+                    let message = "the next song is still being copied; try again, or choose one from `jam queue --all`";
+                    return Err(Failure::refused(ErrorCode::NotCurrent, message));
+                }
+                None => shown.as_ref().ok_or_else(|| nothing_current(view, "skip"))?.id,
+            };
+            let song = song_of(id, shown.or_else(|| view.room.entry(id)));
+            let late = format!("{song} is already skipped; nothing else was skipped");
+            Ok(Edit {
+                command: Command::Skip { entry: id },
+                done: format!("skipped {}", awaited.as_ref().unwrap_or(&song)),
+                refused: Some((ErrorCode::AlreadySkipped, late)),
+            })
+        };
+        self.edit(&intent, "skipped", skip).await
+    }
+
+    /// `jam back`
+    pub(crate) async fn back(&mut self) -> Result<(), Failure> {
+        let back = |view: &View| {
+            let entry = view.current().entry.map(|entry| entry.id);
+            Edit::new(Command::Back { entry }, "back to the previous song")
+        };
+        let (settled, mut done) = match self.settle("back", "went back", back).await {
+            Err(failure) if failure.code() == ErrorCode::NoHistory => {
+                return Err(self.at_start_of_list().await.unwrap_or(failure));
+            }
+            settled => settled?,
+        };
+        // Songs that ended by themselves since the last edit are in no history yet, so only the room knows which one it is.
+        if !settled.earlier
+            && let Some(song) = self.awaited().await
+        {
+            done = format!("back to {song}, as soon as it is copied");
+        } else if !settled.earlier
+            && let Ok(view) = View::of(&mut self.target).await
+            && let Some(entry) = view.room.at(view.settled()).entry
+        {
+            done = format!("back to {}", text::entry_song(&entry));
+        }
+        self.show(&settled, done);
+        Ok(())
+    }
+
+    /// Waits a moment while the next song is being copied, so that a command after this one finds it current.
+    pub(crate) async fn wait_for_copy(&mut self) {
+        let copied = async {
+            while let Ok(Some(order)) = read::head(self.options, &mut self.target).await
+                && show::awaited(&order).is_some()
+            {
+                sleep(COPY_POLL_INTERVAL).await;
+            }
+        };
+        // The edit is done, however long that takes.
+        let _ = timeout(COPY_TIMEOUT, copied).await;
+    }
+
+    /// `jam move`
+    pub(crate) async fn shift(&mut self, args: &MoveArgs) -> Result<(), Failure> {
+        let (before, after) = (args.before.map(EntryId), args.after.map(EntryId));
+        let intent = format!("move {} {before:?} {after:?}", args.entry);
+        let shift = |view: &View| {
+            let id = EntryId(args.entry);
+            let named = |id: EntryId| song_of(id, view.room.entry(id));
+            let (before, place) = match (before, after) {
+                (Some(before), _) => (Some(before), format!("before {}", named(before))),
+                (_, Some(after)) => (follower(view, after, id)?, format!("after {}", named(after))),
+                (None, None) => (None, "to the end".to_owned()),
+            };
+            let is_there = follower(view, id, id).is_ok_and(|next| next == before);
+            let done = match is_there || before == Some(id) {
+                true => format!("{} is there already", named(id)),
+                false => format!("moved {} {place}", named(id)),
+            };
+            Edit::new(Command::Move { entry: id, before }, done)
+        };
+        self.edit(&intent, "moved", shift).await
+    }
+
+    /// `jam clear`
+    pub(crate) async fn clear(&mut self) -> Result<(), Failure> {
+        let order = self.order().await;
+        let clear = |view: &View| {
+            let current = view.room.at(view.settled()).entry.map(|entry| entry.id);
+            let queue = view.room.queue_at(view.settled());
+            let count = queue.iter().filter(|entry| Some(entry.id) != current).count();
+            let done = match order.as_ref().map_or(count, read::total) {
+                0 => "no songs are waiting in the queue".to_owned(),
+                count => format!("removed {} from the queue", text::count(count, "song")),
+            };
+            Edit::new(Command::Clear, done)
+        };
+        self.edit("clear", "cleared the queue", clear).await?;
+        if self.order().await.is_some_and(|order| order.can_undo_clear) {
+            self.output.remark("`jam clear --undo` restores the queue");
+        }
+        Ok(())
+    }
+
+    /// `jam rename`
+    pub(crate) async fn rename(&mut self, name: String) -> Result<(), Failure> {
+        check_room_name(&name)?;
+        let (intent, done) = (format!("rename {name}"), format!("the room is now {name}"));
+        let rename = |_: &View| Edit::new(Command::Rename { name: name.clone() }, done.clone());
+        let (settled, done) = self.settle(&intent, &done, rename).await?;
+        self.target.used(Some(&name));
+        self.show(&settled, done);
+        Ok(())
+    }
+
+    /// Sends a command without a look at the room.
+    pub(crate) async fn send(
+        &mut self,
+        intent: &str,
+        command: &Command,
+    ) -> Result<Settled, Failure> {
+        let mut session = claim(self.options, &self.target, intent)?;
+        let (cluster, room) = (&mut self.target.cluster, &self.target.room);
+        let sent = match session.resume(cluster, STEP).await.transpose() {
+            Some(earlier) => earlier,
+            None => session.submit(cluster, STEP, room, command.to_wire()).await,
+        };
+        finish(session, sent)
+    }
+
+    /// Sends the edit that `to_edit` makes of the room as it is now. An earlier run of the same command line may have sent it
+    /// already: that one was about the song of its moment, and `earlier` says what it did.
+    async fn edit(
+        &mut self,
+        intent: &str,
+        earlier: &str,
+        to_edit: impl Fn(&View) -> Result<Edit, Failure>,
+    ) -> Result<(), Failure> {
+        let (settled, done) = self.settle(intent, earlier, to_edit).await?;
+        self.show(&settled, done);
+        Ok(())
+    }
+
+    async fn settle(
+        &mut self,
+        intent: &str,
+        earlier: &str,
+        to_edit: impl Fn(&View) -> Result<Edit, Failure>,
+    ) -> Result<(Settled, String), Failure> {
+        let Self { options, target, seen, .. } = self;
+        let mut session = claim(options, target, intent)?;
+        let edited = async {
+            if let Some(settled) = session.resume(&mut target.cluster, STEP).await? {
+                return Ok((settled, format!("{earlier} (by the previous run)")));
+            }
+            let view = match seen.take() {
+                Some(view) => view,
+                None => View::of(target).await?,
+            };
+            let Edit { command, done, refused } = to_edit(&view)?;
+            let (cluster, room) = (&mut target.cluster, &target.room);
+            let submitted = session.submit(cluster, STEP, room, command.to_wire()).await;
+            let settled = submitted.map_err(|failure| match refused {
+                Some((code, message)) if code == failure.code() => Failure::refused(code, message),
+                _ => rules::with_advice(failure, &view, &command),
+            })?;
+            Ok((settled, done))
+        };
+        let edited = edited.await;
+        self.edited = edited.as_ref().ok().map(|(settled, _)| Revision(settled.reply.revision));
+        finish(session, edited)
+    }
+
+    /// The queue may be only the beginning of what the room will play.
+    async fn order(&mut self) -> Option<OrderPage> {
+        read::for_message(self.options, &mut self.target, self.output).await
+    }
+
+    /// The song that becomes current once it is copied.
+    async fn awaited(&mut self) -> Option<String> {
+        show::awaited(&self.order().await?)
+    }
+
+    fn show(&self, settled: &Settled, done: String) {
+        self.output.show(|| edit_json(&self.target.room, settled), || done);
+    }
+}
+
+/// What programs are told of an edit.
+pub(crate) fn edit_json(room: &RoomCode, settled: &Settled) -> Value {
+    json!({
+        "room": room.as_str(),
+        "revision": settled.reply.revision,
+        "effective_at_ns": SharedTime(settled.reply.effective_at).as_nanos(),
+        "repeated": settled.earlier,
+    })
+}
+
+/// What comes after `entry` in the queue if `moved` is taken out of it; `None`: nothing.
+fn follower(view: &View, entry: EntryId, moved: EntryId) -> Result<Option<EntryId>, Failure> {
+    let queue = view.room.queue_at(view.settled());
+    let mut rest = queue.iter().map(|entry| entry.id).skip_while(|id| *id != entry);
+    rest.next().ok_or(Rejection::EntryUnknown(entry))?;
+    Ok(rest.find(|id| *id != moved))
+}
+
+/// The session of a command line that is about a room.
+pub(crate) fn claim(options: &Options, target: &Target, intent: &str) -> Result<Session, Failure> {
+    Session::claim(
+        target.cluster.dialer().world(),
+        &options.state_dir()?,
+        target.cluster.id(),
+        &options.user()?,
+        &format!("{} {intent}", target.room),
+    )
+}
+
+/// Ends the command line, unless it shall be run again.
+pub(crate) fn finish<T>(session: Session, result: Result<T, Failure>) -> Result<T, Failure> {
+    if !matches!(result, Err(Failure::Unknown { .. })) {
+        session.finish()?;
+    }
+    result
+}
+
+/// The song by its name, or by its number if it is not there any more.
+pub(crate) fn song_of(id: EntryId, entry: Option<Entry>) -> String {
+    match entry.filter(|entry| entry.id == id) {
+        Some(entry) => text::entry_song(&entry),
+        None => format!("song {id}"),
+    }
+}
+
+fn nothing_current(view: &View, what: &str) -> Failure {
+    let room = text::clean(view.room.name());
+    Failure::refused(
+        ErrorCode::NotCurrent,
+        format!(
+            "there is nothing to {what}: the queue is empty in '{room}'; add a song, or choose another room with `jam use ROOM`"
+        ),
+    )
+}

@@ -1,0 +1,167 @@
+//! Reads a room's order. Each function returns `None` for a cluster below feature level 12, which has only queues.
+
+use std::collections::BTreeSet;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::level::FeatureLevel;
+use jam_proto::wire::v1::order_client::OrderClient;
+use jam_proto::wire::v1::{OrderPage, ShowOrderRequest};
+
+use crate::common::catalog::{PAGE_BYTES_MAX, PAGE_ROWS};
+use crate::common::view::View;
+use crate::error::Failure;
+use crate::options::Options;
+use crate::options::target::Target;
+use crate::print::output::Output;
+
+/// Enough for the queued songs of most rooms.
+const FIRST_ROWS: u32 = 50;
+/// Offsets shift whenever a song ends or a scan finds one, so pages overlap and are joined at a row that both have.
+const OVERLAP_ROWS: u32 = 20;
+/// How often the reading starts again because two pages could not be joined.
+const READS_MAX: usize = 5;
+
+type Read = Result<Option<OrderPage>, Failure>;
+
+/// The current song, the list, and the number of rows in each section.
+pub async fn head(options: &Options, target: &mut Target) -> Read {
+    page(options, target, 0, 1).await
+}
+
+/// The same, if it only improves a message: an edit does not fail for it.
+pub async fn for_message(
+    options: &Options,
+    target: &mut Target,
+    output: Output,
+) -> Option<OrderPage> {
+    if !output.is_text() {
+        return None;
+    }
+    head(options, target).await.ok()?
+}
+
+/// The head, with the origins of the played songs. A node of an earlier release sends none.
+pub(crate) async fn with_played(options: &Options, target: &mut Target) -> Read {
+    let asked = ShowOrderRequest { limit: 1, with_played: true, ..Default::default() };
+    show(options, target, asked).await
+}
+
+/// The rows up to the last one that is queued. Without them, the queue is still worth showing.
+pub(crate) async fn queued(
+    options: &Options,
+    target: &mut Target,
+    view: &View,
+) -> Option<OrderPage> {
+    let waiting = view.room.queue_len_at(view.settled()).saturating_sub(1);
+    let is_enough = |order: &OrderPage| {
+        order.rows.iter().filter(|row| row.entry != 0).count() >= waiting
+            || order.rows.len() >= order.requests as usize + waiting
+    };
+    until(options, target, is_enough).await.ok()?
+}
+
+/// Reads on until the rows are enough, or end.
+pub async fn until(
+    options: &Options,
+    target: &mut Target,
+    is_enough: impl Fn(&OrderPage) -> bool,
+) -> Read {
+    join_pages(async |offset, limit| page(options, target, offset, limit).await, is_enough).await
+}
+
+/// The number of songs after the current one.
+pub fn total(order: &OrderPage) -> usize {
+    [order.requests, order.from_list, order.picks].iter().map(|count| *count as usize).sum()
+}
+
+pub fn is_all_queued(order: &OrderPage) -> bool {
+    order.rows.len() >= total(order)
+        && order.current.iter().chain(&order.rows).all(|row| row.entry != 0)
+}
+
+async fn join_pages(
+    mut fetch: impl AsyncFnMut(u32, u32) -> Read,
+    is_enough: impl Fn(&OrderPage) -> bool,
+) -> Read {
+    let list = |order: &OrderPage| order.list.as_ref().map(|it| (it.title.clone(), it.seed));
+    'read: for _ in 0..READS_MAX {
+        let Some(mut order) = fetch(0, FIRST_ROWS).await? else { return Ok(None) };
+        let (mut end, mut has_more) = (FIRST_ROWS, order.rows.len() == FIRST_ROWS as usize);
+        while has_more && !is_enough(&order) {
+            let Some(next) = fetch(end - OVERLAP_ROWS, PAGE_ROWS).await? else { return Ok(None) };
+            let last = order.rows.last().map(|row| &row.row);
+            let shared = next.rows.iter().position(|row| Some(&row.row) == last);
+            let Some(shared) = shared.filter(|_| list(&next) == list(&order)) else {
+                continue 'read;
+            };
+            (end, has_more) =
+                (end - OVERLAP_ROWS + PAGE_ROWS, next.rows.len() == PAGE_ROWS as usize);
+            order.rows.extend(next.rows.into_iter().skip(shared + 1));
+        }
+        // On repeat, a song that has ended meanwhile is also at the end.
+        let mut seen = BTreeSet::new();
+        order.rows.retain(|row| seen.insert(row.row.clone()));
+        return Ok(Some(order));
+    }
+    Err(Failure::refused(
+        ErrorCode::Changed,
+        "the queue keeps changing while it is read; try again",
+    ))
+}
+
+async fn page(options: &Options, target: &mut Target, offset: u32, limit: u32) -> Read {
+    show(options, target, ShowOrderRequest { offset, limit, ..Default::default() }).await
+}
+
+/// Sends a request, for this room and user.
+async fn show(options: &Options, target: &mut Target, asked: ShowOrderRequest) -> Read {
+    if target.cluster.status().level < FeatureLevel::LISTS.0 {
+        return Ok(None);
+    }
+    let asked = ShowOrderRequest { room: target.room.to_string(), user: options.user()?, ..asked };
+    if asked.offset > 0 {
+        target.cluster.extend(options.deadline);
+    }
+    let asking = target.cluster.ask("the queue", async |node, _| {
+        let client = node.service(OrderClient::new);
+        client.max_decoding_message_size(PAGE_BYTES_MAX).show(asked.clone()).await
+    });
+    asking.await.map(Some)
+}
+
+#[cfg(test)]
+mod tests {
+    use jam_proto::wire::v1::OrderRow;
+
+    use super::*;
+
+    /// Reads the rows `0..count`, which `change` edits after each page.
+    async fn read(count: u32, change: fn(&mut Vec<u32>)) -> Result<Vec<u32>, ErrorCode> {
+        let mut all: Vec<u32> = (0..count).collect();
+        let fetch = async |offset: u32, limit: u32| {
+            let keys = all.iter().skip(offset as usize).take(limit as usize);
+            let rows = keys.map(|key| OrderRow { row: key.to_string(), ..OrderRow::default() });
+            let page = OrderPage { rows: rows.collect(), ..OrderPage::default() };
+            change(&mut all);
+            Ok(Some(page))
+        };
+        let order = join_pages(fetch, |_| false).await.map_err(|failure| failure.code())?;
+        Ok(order.expect("an order").rows.iter().map(|it| it.row.parse().expect("a key")).collect())
+    }
+
+    #[tokio::test]
+    async fn each_row_is_read_once_while_the_offsets_shift() {
+        let changes: [fn(&mut Vec<u32>); 4] = [
+            |_| {},
+            |all| drop(all.drain(..1)),
+            |all| all.rotate_left(1),
+            |all| drop(all.splice(..0, [9_999; 100])),
+        ];
+        for count in [1, 49, 50, 51, 529, 530, 531, 2_000] {
+            for change in changes {
+                assert_eq!(read(count, change).await, Ok((0..count).collect()));
+            }
+        }
+        assert_eq!(read(2_000, |all| all.reverse()).await, Err(ErrorCode::Changed));
+    }
+}

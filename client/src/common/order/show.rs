@@ -1,0 +1,240 @@
+//! A room's order as text and as JSON.
+
+use jam_proto::event::{Entry, Repeat};
+use jam_proto::time::Flicks;
+use jam_proto::wire::v1::{OrderPage, OrderRow, Row};
+use serde_json::{Value, json};
+
+use super::read;
+use crate::common::remarks::Remarks;
+use crate::common::view::View;
+use crate::options::Options;
+use crate::options::target::Target;
+use crate::print::fields::EntryField;
+use crate::print::output::{Capture, Output};
+use crate::print::{rows, text};
+
+const NAME_COLUMNS_MAX: usize = 56;
+/// The section of the current song, which has no heading.
+const CURRENT: &str = "";
+
+/// A room and its order.
+pub(crate) struct Shown<'a> {
+    view: &'a View,
+    order: &'a OrderPage,
+    remarks: Remarks<'a>,
+    /// What is left of the current song. `None`: it repeats, so no waiting time is known.
+    left_ms: Option<u64>,
+}
+
+impl<'a> Shown<'a> {
+    pub fn new(view: &'a View, order: &'a OrderPage) -> Self {
+        let sounding = view.room.at(view.settled());
+        let left_ms = match (&order.current, sounding.entry) {
+            (Some(row), Some(entry)) if row.entry == entry.id.0 => {
+                ((entry.length() - sounding.position).as_nanos().max(0) / 1_000_000) as u64
+            }
+            (row, _) => row.as_ref().map_or(0, |row| song_of(row).length_ms),
+        };
+        let left_ms = (view.room.repeat() != Repeat::One).then_some(left_ms);
+        Self { view, order, remarks: Remarks::of(view, Some(order)), left_ms }
+    }
+
+    /// `None`: all songs are queued requests, which need no headings.
+    pub fn with_sections(view: &'a View, order: Option<&'a OrderPage>) -> Option<Self> {
+        let is_plain =
+            |it: &OrderPage| source(it).is_none() && it.picks == 0 && read::is_all_queued(it);
+        order.filter(|order| !is_plain(order)).map(|order| Self::new(view, order))
+    }
+
+    /// Every row, with its waiting time.
+    pub fn all(&self) -> String {
+        let current = self.order.current.iter().map(|row| (CURRENT, row));
+        let rows = current.chain(self.order.rows.iter().map(|row| (row.section.as_str(), row)));
+        let lines = rows.map(|(section, row)| {
+            let wait = match self.wait_ms(row) {
+                Some(ms) => format!("in {}", text::clock(Flicks::from_millis(ms as i64))),
+                None if section == CURRENT && row.entry == 0 => "copying".to_owned(),
+                None => String::new(),
+            };
+            let cells = vec![
+                format!("{} {:>5}", self.mark(section), id(row)),
+                text::fit(&row_name(row), NAME_COLUMNS_MAX),
+                rows::length(&song_of(row)),
+                wait,
+                self.remarks.origin(Some(row), &row.by),
+                self.remarks.row_text(row),
+            ];
+            (section, cells)
+        });
+        self.table(lines.collect(), false)
+    }
+
+    /// These entries, and how many more songs each section has.
+    pub fn entries(&self, entries: &[Entry]) -> String {
+        let current = self.view.room.at(self.view.settled()).entry.map(|entry| entry.id);
+        let lines = entries.iter().map(|entry| {
+            let row = self.remarks.row(entry.id);
+            let section = match row {
+                _ if Some(entry.id) == current => CURRENT,
+                Some(row) => row.section.as_str(),
+                None if entry.added_by.is_automatic() => "pick",
+                None if self.order.list.is_some() => "list",
+                None => "request",
+            };
+            let cells = vec![
+                format!("{} {:>3}", self.mark(section), entry.id.0),
+                text::fit(&text::entry_song(entry), NAME_COLUMNS_MAX),
+                text::clock(entry.length()),
+                self.remarks.origin(row, &entry.added_by),
+                self.remarks.text(entry.id),
+            ];
+            (section, cells)
+        });
+        self.table(lines.collect(), true)
+    }
+
+    pub fn json(&self, row: &OrderRow, is_current: bool) -> Value {
+        let mut object = rows::json(&song_of(row));
+        self.remarks.add_row(&mut object, row);
+        object["entry"] = json!((row.entry != 0).then_some(row.entry));
+        object["added_by"] = json!(row.by);
+        object["current"] = is_current.into();
+        object["wait_ms"] = json!(self.wait_ms(row));
+        object
+    }
+
+    /// The playing time until a row begins. Live sound has no known end.
+    fn wait_ms(&self, row: &OrderRow) -> Option<u64> {
+        let left_ms = self.left_ms.filter(|_| self.view.room.current_live().is_none());
+        Some(left_ms? + row.after_ms?)
+    }
+
+    fn mark(&self, section: &str) -> char {
+        match section {
+            CURRENT if self.view.room.at(self.view.settled()).playing => '▶',
+            CURRENT => '⏸',
+            _ => ' ',
+        }
+    }
+
+    /// One table, so that the columns of all sections line up.
+    fn table(&self, lines: Vec<(&str, Vec<String>)>, is_partial: bool) -> String {
+        let (order, (sections, cells)) =
+            (self.order, lines.into_iter().unzip::<_, _, Vec<_>, Vec<_>>());
+        let table = text::table(&cells);
+        let lines_of = |section: &str| -> Vec<String> {
+            let own = sections.iter().zip(table.lines()).filter(|(it, _)| **it == section);
+            own.map(|(_, line)| line.to_owned()).collect()
+        };
+        let mut out = lines_of(CURRENT);
+        if let Some(song) = awaited(order).filter(|_| is_partial) {
+            out.push(format!("  {song} starts as soon as it is copied"));
+        }
+        let counts =
+            [("request", order.requests), ("list", order.from_list), ("pick", order.picks)];
+        for (section, count) in counts {
+            let own = lines_of(section);
+            let more = if is_partial { (count as usize).saturating_sub(own.len()) } else { 0 };
+            let has_offline = order.list.as_ref().is_some_and(|list| list.unavailable > 0);
+            if own.len() + more > 0 || section == "list" && has_offline {
+                out.push(format!("\n{}", heading(order, section, own.len() + more)));
+                out.extend(own);
+            }
+            if more > 0 {
+                out.push(format!("  {more} more to follow; `jam queue --all` lists everything"));
+            }
+        }
+        out.join("\n").trim_start_matches('\n').to_owned()
+    }
+}
+
+fn heading(order: &OrderPage, section: &str, count: usize) -> String {
+    let mut facts = vec![text::count(count, "song")];
+    let name = match (section, &order.list) {
+        ("request", _) => "Requests".to_owned(),
+        ("list", Some(list)) => {
+            facts.push(format!("shuffle {}", if list.shuffle { "on" } else { "off" }));
+            facts.extend(
+                (list.unavailable > 0).then(|| format!("{} more offline", list.unavailable)),
+            );
+            format!("Next from {}", text::clean(&list.title))
+        }
+        _ => format!("Next from {}", radio(order).as_deref().unwrap_or("autoplay")),
+    };
+    format!("{name} ({}):", facts.join(", "))
+}
+
+/// Remarks when a new entry will play. The full screen shows that by itself.
+pub async fn tell_wait(
+    options: &Options,
+    target: &mut Target,
+    entry: u64,
+    output: Output,
+) -> Option<()> {
+    if !output.is_text() || options.quiet || Capture::current().is_some() {
+        return None;
+    }
+    let position = |order: &OrderPage| order.rows.iter().position(|row| row.entry == entry);
+    let is_enough = |it: &OrderPage| position(it).is_some() || it.rows.len() > it.requests as usize;
+    let order = read::until(options, target, is_enough).await.ok()??;
+    let (ahead, view) = (position(&order)?, View::of(target).await.ok()?);
+    let when = match ahead {
+        0 => "next".to_owned(),
+        _ => format!("after {}", text::count(ahead, "more song")),
+    };
+    let wait = match Shown::new(&view, &order).wait_ms(&order.rows[ahead]) {
+        _ if view.room.current_live().is_some() => ", after the live sound".to_owned(),
+        _ if !view.current().playing => "; the room is paused".to_owned(),
+        Some(ms) => format!(", in {}", text::clock(Flicks::from_millis(ms as i64))),
+        None => String::new(),
+    };
+    output.remark(&format!("{} plays {when}{wait}", row_name(&order.rows[ahead])));
+    Some(())
+}
+
+/// The name of the room's list or radio.
+pub fn source(order: &OrderPage) -> Option<String> {
+    order.list.as_ref().map(|list| text::clean(&list.title)).or_else(|| radio(order))
+}
+
+/// The song that becomes current once it is copied.
+pub fn awaited(order: &OrderPage) -> Option<String> {
+    order.current.as_ref().filter(|row| row.entry == 0).map(row_name)
+}
+
+/// What `--format` says of a row.
+pub fn field(row: &OrderRow, field: EntryField) -> String {
+    let song = song_of(row);
+    text::clean(&match field {
+        EntryField::Entry => id(row),
+        EntryField::Song => song_name(&song),
+        EntryField::Title => song.title,
+        EntryField::Artist => song.artist,
+        EntryField::Album => song.album,
+        EntryField::Length => text::clock(Flicks::from_millis(song.length_ms as i64)),
+        EntryField::Seconds => format!("{:.0}", song.length_ms as f64 / 1e3),
+        EntryField::AddedBy => row.by.clone(),
+        EntryField::Track => song.track,
+    })
+}
+
+pub fn row_name(row: &OrderRow) -> String {
+    song_name(&song_of(row))
+}
+
+pub fn song_name(song: &Row) -> String {
+    if song.title.is_empty() { "a song that you may not see".to_owned() } else { rows::name(song) }
+}
+
+fn radio(order: &OrderPage) -> Option<String> {
+    (!order.radio.is_empty()).then(|| format!("{} radio", text::clean(&order.radio)))
+}
+
+fn song_of(row: &OrderRow) -> Row {
+    row.song.clone().unwrap_or_default()
+}
+
+fn id(row: &OrderRow) -> String {
+    if row.entry == 0 { text::clean(&row.row) } else { row.entry.to_string() }
+}

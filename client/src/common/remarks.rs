@@ -1,0 +1,158 @@
+//! What a room says about an entry or a row besides its song: its note, its votes, and why it stands where it does.
+
+use std::collections::BTreeMap;
+
+use jam_proto::event::Entry;
+use jam_proto::ids::EntryId;
+use jam_proto::room::{Room, Turn};
+use jam_proto::wire::v1::{OrderPage, OrderRow, PlayedEntry, PlayingList};
+use serde_json::{Value, json};
+
+use super::view::{View, entry_json};
+use crate::print::text;
+
+const LIST_COLUMNS_MAX: usize = 24;
+
+/// About all songs of one room.
+pub(crate) struct Remarks<'a> {
+    room: &'a Room,
+    list: Option<&'a PlayingList>,
+    rows: BTreeMap<EntryId, &'a OrderRow>,
+    played: &'a [PlayedEntry],
+    row_turns: BTreeMap<&'a str, Turn>,
+    /// Only without an order: the queue alone would give turns to the songs of a list.
+    entry_turns: BTreeMap<EntryId, Turn>,
+}
+
+impl<'a> Remarks<'a> {
+    pub fn of(view: &'a View, order: Option<&'a OrderPage>) -> Self {
+        let rows = order.into_iter().flat_map(|order| order.current.iter().chain(&order.rows));
+        let queued_turns = view.room.turns_at(view.settled());
+        Self {
+            room: &view.room,
+            list: order.and_then(|order| order.list.as_ref()),
+            rows: rows.filter(|row| row.entry != 0).map(|row| (EntryId(row.entry), row)).collect(),
+            played: order.map(|order| order.played.as_slice()).unwrap_or_default(),
+            row_turns: order.map(|it| turns(it, !queued_turns.is_empty())).unwrap_or_default(),
+            entry_turns: if order.is_some() { BTreeMap::new() } else { queued_turns },
+        }
+    }
+
+    pub fn row(&self, entry: EntryId) -> Option<&'a OrderRow> {
+        self.rows.get(&entry).copied()
+    }
+
+    /// The list that a song is from, or who added it. On repeat, the entries of the list's next round have no row.
+    pub fn origin(&self, row: Option<&OrderRow>, by: &str) -> String {
+        let is_from = |list: &&PlayingList| row.map_or(list.by == by, |row| row.section == "list");
+        match self.list.filter(is_from) {
+            Some(list) => from_list(&list.title),
+            None => text::added_by(by),
+        }
+    }
+
+    /// As [`Self::origin`], for an entry of the history. Empty if the node no longer knows it.
+    pub fn played_origin(&self, entry: &Entry) -> String {
+        match self.played(entry.id) {
+            Some(played) if !played.list.is_empty() => from_list(&played.list),
+            Some(played) if !played.requested && !entry.added_by.is_automatic() => String::new(),
+            _ => text::added_by(&entry.added_by),
+        }
+    }
+
+    /// Empty if there is nothing to say.
+    pub fn text(&self, entry: EntryId) -> String {
+        self.describe(entry, self.row(entry))
+    }
+
+    pub fn row_text(&self, row: &OrderRow) -> String {
+        self.describe(EntryId(row.entry), Some(row))
+    }
+
+    /// The entry, with a field for each remark that it has.
+    pub fn json(&self, entry: &Entry) -> Value {
+        let mut value = entry_json(entry);
+        self.add(&mut value, entry.id, self.row(entry.id));
+        if let Some(note) = self.room.note(entry.id).filter(|_| entry.added_by.is_automatic()) {
+            value["reason"] = json!(note);
+        }
+        if let Some(played) = self.played(entry.id) {
+            value["requested"] = played.requested.into();
+            value["list"] = json!((!played.list.is_empty()).then_some(&played.list));
+        }
+        value
+    }
+
+    /// Adds the same fields for a row.
+    pub fn add_row(&self, value: &mut Value, row: &OrderRow) {
+        self.add(value, EntryId(row.entry), Some(row));
+    }
+
+    fn played(&self, entry: EntryId) -> Option<&'a PlayedEntry> {
+        self.played.iter().find(|played| played.entry == entry.0)
+    }
+
+    fn describe(&self, entry: EntryId, row: Option<&OrderRow>) -> String {
+        let votes = self.room.votes(entry);
+        let tally = || format!("{} to skip", text::tally(votes.voters.len(), votes.needed));
+        let remarks = [
+            row.filter(|it| it.upvotes > 0).map(|it| text::count(it.upvotes as usize, "upvote")),
+            self.turn(entry, row).map(text::turn),
+            row.filter(|it| it.resumes).map(|_| "waits to resume".to_owned()),
+            (!votes.voters.is_empty()).then(tally),
+            self.room.note(entry).map(|note| format!("“{}”", text::clean(note))),
+        ];
+        remarks.into_iter().flatten().collect::<Vec<_>>().join("  ")
+    }
+
+    fn add(&self, value: &mut Value, entry: EntryId, row: Option<&OrderRow>) {
+        if let Some(note) = self.room.note(entry) {
+            value["note"] = json!(note);
+        }
+        if let Some(turn) = self.turn(entry, row) {
+            value["turn"] = json!({"lap": turn.lap().map(|lap| lap + 1), "why": text::turn(turn)});
+        }
+        let votes = self.room.votes(entry);
+        if !votes.voters.is_empty() {
+            let voters: Vec<&str> = votes.voters.iter().map(|voter| voter.name()).collect();
+            value["votes"] = json!({"by": voters, "needed": votes.needed});
+        }
+        let Some(row) = row else { return };
+        value["row"] = json!(row.row);
+        value["section"] = json!(row.section);
+        value["upvotes"] = row.upvotes.into();
+        value["upvoted"] = row.upvoted.into();
+        if row.group != 0 {
+            value["group"] = json!({"id": row.group, "title": row.group_title});
+        }
+    }
+
+    fn turn(&self, entry: EntryId, row: Option<&OrderRow>) -> Option<Turn> {
+        match row {
+            Some(row) => self.row_turns.get(row.row.as_str()).copied(),
+            None => self.entry_turns.get(&entry).copied(),
+        }
+    }
+}
+
+fn from_list(title: &str) -> String {
+    format!("from {}", text::fit(&text::clean(title), LIST_COLUMNS_MAX))
+}
+
+/// Explains the round of each request. `is_fair`: people take turns, even if no request has a round.
+fn turns(order: &OrderPage, is_fair: bool) -> BTreeMap<&str, Turn> {
+    let is_fair = is_fair || order.rows.iter().any(|row| row.round.is_some());
+    let (mut turns, mut waiting) = (BTreeMap::new(), BTreeMap::<&str, usize>::new());
+    let is_request = |row: &OrderRow| row.section == "request" && !row.announcement && !row.resumes;
+    for row in order.rows.iter().filter(|row| is_fair && is_request(row)) {
+        let turn = row.round.map_or(Turn::Pinned, |round| {
+            let (round, own) = (round as usize, waiting.entry(&row.by).or_default());
+            // Two guests may have one name, so the round decides.
+            let behind_own = (*own).clamp(round.saturating_sub(1), round);
+            *own += 1;
+            Turn::InLap { had_turn: behind_own < round, behind_own }
+        });
+        turns.insert(row.row.as_str(), turn);
+    }
+    turns
+}

@@ -1,0 +1,171 @@
+//! Finding a node, as the flags say.
+
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use jam_link::Address;
+use jam_proto::error_code::ErrorKind;
+use jam_world::World;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::Options;
+use crate::error::Failure;
+use crate::net::connection::{ClusterConnection, Credential, Dialer, Settles, from_loopback};
+use crate::net::met_by_tls::MetByTls;
+use crate::print::text;
+use crate::surroundings::Simulated;
+
+/// So long nobody wonders what a command is waiting for.
+const SILENT_FOR: Duration = Duration::from_millis(800);
+
+/// Short, so that a speaker is back before an alarm that waits for it fires.
+const START_RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// A command may connect several times, and warns once.
+static IS_SPLIT_REPORTED: AtomicBool = AtomicBool::new(false);
+
+impl Options {
+    /// How to open connections.
+    pub fn dialer(&self) -> Result<Dialer, Failure> {
+        let world = match Simulated::current() {
+            Some(simulated) => simulated.world.clone(),
+            None if self.has_admin_token() => from_loopback::world(),
+            None => World::real(),
+        };
+        let world = self.connect_to.clone().apply_to(world);
+        let state_dir = self.state_dir().ok();
+        let world = self.tls.apply_to(world, &self.given_servers(), state_dir.as_deref())?;
+        Ok(match &self.login {
+            Some(login) => Dialer::new(world, Credential::Login(login.clone())),
+            None => Dialer::new(world, self.bearer()?),
+        })
+    }
+
+    /// Finds a node to talk to: the leader, if it can be reached. Whoever waits for that is told what is tried.
+    pub async fn find(&self) -> Result<ClusterConnection, Failure> {
+        let found = self.settle(self.servers_and_members()?, Settles::OnLeader).await?;
+        let status = found.status();
+        if status.is_replaced && !self.quiet && !IS_SPLIT_REPORTED.swap(true, Ordering::Relaxed) {
+            self.output().warn(&format!("! {}", text::clean(&status.split_warning)));
+        }
+        Ok(found)
+    }
+
+    /// Repeats `attempt` until the cluster is there, for a player that may boot before it. Gives up only at a refusal, or after
+    /// `limit`. It says why it waits, since a wrong address looks like a node that is off.
+    pub(crate) async fn wait_for_cluster<T>(
+        &self,
+        limit: Option<Duration>,
+        attempt: impl AsyncFn(&Self) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let started = Instant::now();
+        let mut options = self.clone();
+        let mut reported = None;
+        loop {
+            let failure = match Box::pin(attempt(&options)).await {
+                Ok(found) => return Ok(found),
+                Err(failure) => failure,
+            };
+            let code = failure.code();
+            let is_over = limit.is_some_and(|limit| started.elapsed() >= limit);
+            if is_over || code.kind() == ErrorKind::Refused {
+                return Err(failure);
+            }
+            if reported.replace(code.clone()) != Some(code) {
+                self.output().warn(&format!("! {failure}. Jam keeps trying."));
+            }
+            // The remarks of each attempt would fill a night's log.
+            options.quiet = true;
+            sleep(START_RETRY_PAUSE).await;
+        }
+    }
+
+    /// For a command that reports a split in its own display.
+    pub(crate) fn omit_split_warning() {
+        IS_SPLIT_REPORTED.store(true, Ordering::Relaxed);
+    }
+
+    /// As [`Self::find`], for what operators do: where they have a port of their own (`jamd --admin-listen`), only `--servers` says which.
+    /// The other members that a login knows are tried only if none of these answers.
+    pub async fn find_for_operator(&self) -> Result<ClusterConnection, Failure> {
+        let (given, all) = (self.servers()?, self.servers_and_members()?);
+        let knows_more = all.len() > given.len();
+        match self.settle(given, Settles::WhereTold).await {
+            Err(Failure::Unreachable { .. }) if knows_more => {
+                self.settle(all, Settles::WhereTold).await
+            }
+            found => found,
+        }
+    }
+
+    async fn settle(
+        &self,
+        servers: Vec<Address>,
+        settles: Settles,
+    ) -> Result<ClusterConnection, Failure> {
+        let found = self.find_any(servers, settles).await;
+        let found = found.inspect_err(|failure| self.notice_logout(failure))?;
+        self.save_members(found.status()).await;
+        Box::pin(self.check_in(&found)).await;
+        if self.tls.is_wanted(&self.given_servers())?
+            && let Ok(folder) = self.state_dir()
+        {
+            // Nothing else depends on it.
+            let _ = MetByTls::load(&folder).note(&self.servers()?);
+        }
+        Ok(found)
+    }
+
+    async fn find_any(
+        &self,
+        servers: Vec<Address>,
+        settles: Settles,
+    ) -> Result<ClusterConnection, Failure> {
+        let tried: Vec<String> = servers.iter().map(Address::to_string).collect();
+        let finding = ClusterConnection::settle(self.dialer()?, servers, settles, self.deadline);
+        let mut finding = pin!(finding);
+        if let Ok(found) = timeout(SILENT_FOR, &mut finding).await {
+            return found;
+        }
+        let remark = format!(
+            "no answer yet from {}; trying for {} s",
+            tried.join(", "),
+            self.deadline.as_secs_f64()
+        );
+        self.output().remark(&remark);
+        finding.await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use clap::Parser;
+    use jam_proto::error_code::ErrorCode;
+
+    use super::*;
+    use crate::options::Cli;
+
+    /// Waits for a cluster that fails with these codes, and then answers.
+    async fn wait(limit: Option<Duration>, codes: &[ErrorCode]) -> Result<(), ErrorCode> {
+        let options = Cli::parse_from(["jam", "rooms"]).options;
+        let codes = RefCell::new(codes.iter());
+        let attempt = async |_: &Options| match codes.borrow_mut().next() {
+            Some(code) => Err(Failure::refused(code.clone(), "not now")),
+            None => Ok(()),
+        };
+        options.wait_for_cluster(limit, attempt).await.map_err(|failure| failure.code())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_start_waits_for_the_cluster_until_a_refusal_or_its_limit() {
+        let boot = [ErrorCode::Unreachable, ErrorCode::NoQuorum, ErrorCode::Timeout];
+        assert_eq!(wait(None, &boot).await, Ok(()));
+        assert_eq!(wait(Some(START_RETRY_PAUSE), &boot).await, Err(ErrorCode::NoQuorum));
+        for refusal in [ErrorCode::LoggedOut, ErrorCode::Usage] {
+            assert_eq!(wait(None, &[ErrorCode::Unreachable, refusal.clone()]).await, Err(refusal));
+        }
+    }
+}

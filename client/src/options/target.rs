@@ -1,0 +1,235 @@
+//! Which room a command is about.
+
+use std::path::PathBuf;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::RoomCode;
+use jam_proto::wire::v1 as wire;
+
+use super::known_rooms::KnownRooms;
+use super::{Options, own_rooms, players};
+use crate::error::Failure;
+use crate::held_file::HeldFile;
+use crate::net::connection::ClusterConnection;
+
+/// A room, and a connection to its cluster.
+pub struct Target {
+    pub cluster: ClusterConnection,
+    pub room: RoomCode,
+    known: Option<KnownRooms>,
+}
+
+impl Target {
+    /// Connects, and finds the room that `word` names; without a word, the default one.
+    pub async fn find(options: &Options, word: Option<&str>) -> Result<Self, Failure> {
+        if word.is_some() && options.is_room_typed {
+            return Err(Failure::Usage("the room is named twice; leave out one".to_owned()));
+        }
+        let (mut cluster, mut known) = connect(options).await?;
+        if let Some(word) = word.or(options.default_room.as_deref()) {
+            own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
+        }
+        let Some(word) = word else { return Self::by_default(options, cluster, known).await };
+        let room = named(options, known.as_ref(), word)?;
+        Ok(Self { cluster, room, known })
+    }
+
+    /// The same for a word that may mean something else. `None`: it names no room, or `--room` does.
+    pub async fn find_if_room(
+        options: &Options,
+        word: &str,
+        may_be_prefix: bool,
+    ) -> Result<Option<Self>, Failure> {
+        if options.is_room_typed {
+            return Ok(None);
+        }
+        let (mut cluster, mut known) = connect(options).await?;
+        own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
+        let is_prefix = may_be_prefix && known.as_ref().is_some_and(|known| known.is_prefix(word));
+        if !is_prefix && !is_room(&mut cluster, known.as_ref(), word).await {
+            return Ok(None);
+        }
+        let room = named(options, known.as_ref(), word)?;
+        Ok(Some(Self { cluster, room, known }))
+    }
+
+    /// The same for what can't be undone: the beginning of a name is not enough.
+    pub async fn find_exactly(options: &Options, word: &str) -> Result<Self, Failure> {
+        let found = Self::find(options, Some(word)).await?;
+        if found.known.as_ref().is_some_and(|known| !known.is_room(word)) {
+            return Err(Failure::Usage(format!(
+                "give the room's whole name, or its code: {}",
+                found.room
+            )));
+        }
+        Ok(found)
+    }
+
+    /// The default room, for starting music. An account that has none plays in its personal room.
+    pub async fn find_to_play(options: &Options) -> Result<Self, Failure> {
+        match Self::find(options, None).await {
+            Err(none @ Failure::Usage(_))
+                if options.login.is_some() && options.default_room.is_none() =>
+            {
+                let target =
+                    Self::personal(options, options.find().await?).await.map_err(|_| none)?;
+                options.output().remark("this is your personal room, which `jam listen` plays");
+                Ok(target)
+            }
+            found => found,
+        }
+    }
+
+    /// The account's personal room, which becomes the default.
+    pub async fn personal(
+        options: &Options,
+        mut cluster: ClusterConnection,
+    ) -> Result<Self, Failure> {
+        let asked = wire::PersonalRoomRequest {};
+        let own = cluster
+            .ask("your personal room", async |node, _| node.speakers().personal_room(asked).await)
+            .await?;
+        let mut target = Self::new(options, cluster, RoomCode::parse(&own.room)?);
+        target.used(Some(&own.name));
+        Ok(target)
+    }
+
+    /// A room that is known already.
+    pub fn new(options: &Options, cluster: ClusterConnection, room: RoomCode) -> Self {
+        let known = known(options, &cluster);
+        Self { cluster, room, known }
+    }
+
+    /// The same, for a room that does not become the default.
+    pub(crate) fn for_one_command(cluster: ClusterConnection, room: RoomCode) -> Self {
+        Self { cluster, room, known: None }
+    }
+
+    /// As [`Self::find`], for a command whose words may begin with a room: takes the first word if it is one exactly.
+    /// `is_other` says whether that word makes sense as what else the command takes.
+    pub async fn find_in<'a, T: AsRef<std::ffi::OsStr>>(
+        options: &Options,
+        words: &'a [T],
+        is_other: impl Fn(&T) -> bool,
+    ) -> Result<(Self, &'a [T]), Failure> {
+        let (mut cluster, mut known) = connect(options).await?;
+        let first = words.first().filter(|_| !options.is_room_typed);
+        let word = first.and_then(|word| word.as_ref().to_str());
+        let name = word.filter(|_| !first.is_some_and(&is_other));
+        for word in name.into_iter().chain(options.default_room.as_deref()) {
+            own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
+        }
+        let word = match word {
+            Some(word) if is_room(&mut cluster, known.as_ref(), word).await => word,
+            _ => return Ok((Self::by_default(options, cluster, known).await?, words)),
+        };
+        if words.first().is_some_and(&is_other) && RoomCode::parse(word).is_err() {
+            return Err(Failure::Usage(format!(
+                "'{word}' is a room's name, but could also be another argument; give the room with --room"
+            )));
+        }
+        let room = named(options, known.as_ref(), word)?;
+        Ok((Self { cluster, room, known }, &words[1..]))
+    }
+
+    /// The room of `--room`, or else the last one used, or else the one that the account is hearing.
+    async fn by_default(
+        options: &Options,
+        mut cluster: ClusterConnection,
+        known: Option<KnownRooms>,
+    ) -> Result<Self, Failure> {
+        let room = match &options.default_room {
+            Some(word) => Some(named(options, known.as_ref(), word)?),
+            None => match known.as_ref().and_then(KnownRooms::last) {
+                Some(last) => Some(last),
+                None => own_rooms::former_default(options, &mut cluster).await,
+            },
+        };
+        if let Some(room) = room {
+            return Ok(Self { cluster, room, known });
+        }
+        let room = heard(options, &mut cluster).await.ok_or_else(|| {
+            let first = if options.login.is_some() { "`jam listen` opens your personal room" } else { "`jam create NAME` makes one" };
+            Failure::Usage(format!("say which room: ROOM, --room or JAM_ROOM; `jam use ROOM` sets one for all later commands, and {first}"))
+        })?;
+        // It is not remembered, so this device follows the account to its next room.
+        Ok(Self::for_one_command(cluster, room))
+    }
+
+    /// Writes down that the room was used, and its name if that is known.
+    pub fn used(&mut self, name: Option<&str>) {
+        if let Some(known) = &mut self.known {
+            // Names are a convenience: the command itself is not affected.
+            let _ = known.used(&self.room, name);
+        }
+    }
+
+    /// Whether using this room takes the place of another default room.
+    pub(crate) fn replaces_default(&self) -> bool {
+        self.known.as_ref().and_then(KnownRooms::last).is_some_and(|last| last != self.room)
+    }
+
+    /// Notes that this process plays the room, until the result is dropped: see [`players`].
+    pub(crate) fn register_player(&self, options: &Options, is_host: bool) -> Option<HeldFile> {
+        let folder = players_folder(options, &self.cluster)?;
+        // The default room is a convenience: the player itself is not affected.
+        players::register(&folder, &self.room, is_host).ok()
+    }
+
+    /// The room is closed, so its name is free. It stays the default: no later command shall reach another room by surprise.
+    pub fn closed(&mut self) {
+        self.used(Some(""));
+    }
+}
+
+async fn connect(options: &Options) -> Result<(ClusterConnection, Option<KnownRooms>), Failure> {
+    let cluster = options.find().await?;
+    let known = known(options, &cluster);
+    Ok((cluster, known))
+}
+
+/// Without a state folder only codes work.
+fn known(options: &Options, cluster: &ClusterConnection) -> Option<KnownRooms> {
+    let mut known = KnownRooms::load(&options.state_dir().ok()?, &hex_id(cluster));
+    // If this can't be saved, it still holds for this command.
+    let _ = players::return_to_party(&players_folder(options, cluster)?, &mut known);
+    Some(known)
+}
+
+fn players_folder(options: &Options, cluster: &ClusterConnection) -> Option<PathBuf> {
+    Some(options.state_dir().ok()?.join("players").join(hex_id(cluster)))
+}
+
+fn hex_id(cluster: &ClusterConnection) -> String {
+    cluster.id().iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn named(options: &Options, known: Option<&KnownRooms>, word: &str) -> Result<RoomCode, Failure> {
+    match known {
+        Some(known) => known.find(word, options.may_guess()),
+        None => Ok(RoomCode::parse(word)?),
+    }
+}
+
+/// Whether a word is a code or a whole name. A title of twelve letters can have the form of a code, so the cluster is asked.
+async fn is_room(cluster: &mut ClusterConnection, known: Option<&KnownRooms>, word: &str) -> bool {
+    let Ok(code) = RoomCode::parse(word) else { return known.is_some_and(|it| it.is_room(word)) };
+    if word.contains(|c: char| c == '-' || c.is_ascii_digit()) {
+        return true;
+    }
+    let status = cluster.ask("the room's status", async |node, _| {
+        node.rooms().status(wire::StatusRequest { room: code.to_string() }).await
+    });
+    !status
+        .await
+        .is_err_and(|it| matches!(it.code(), ErrorCode::RoomUnknown | ErrorCode::NotMember))
+}
+
+/// The room in which a speaker of the account is active.
+async fn heard(options: &Options, cluster: &mut ClusterConnection) -> Option<RoomCode> {
+    options.login.as_ref()?;
+    let speakers = cluster.ask("your speakers", async |node, _| {
+        node.speakers().list(wire::ListSpeakersRequest {}).await
+    });
+    RoomCode::parse(&speakers.await.ok()?.room).ok()
+}
