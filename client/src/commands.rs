@@ -1,220 +1,122 @@
-//! What each command does. Each takes what it needs and says how it ended.
+//! The commands of `jam`. Each is a struct of arguments that implements
+//! [`Run`](crate::common::run::Run), in the folder of its feature.
+//!
+//! A line of the table below gives a command's name, its struct, and its group and position in
+//! `jam --help`. The manual page and the shell's completions list them in the order of the lines.
 
 mod bridge;
 pub(crate) mod calibrate;
-mod cluster;
-mod downloads;
+pub(crate) mod cluster;
+pub(crate) mod downloads;
 mod host;
 mod library;
-mod listening;
 mod live;
 mod party;
-mod people;
-mod playback;
+pub(crate) mod people;
+pub(crate) mod playback;
 mod playlists;
 mod plays;
 mod podcasts;
 pub(crate) mod queue;
 mod recommendations;
-mod rooms;
-pub(crate) mod schedules;
+pub(crate) mod rooms;
+mod schedules;
 mod scrobbling;
-mod shell;
-mod speakers;
+pub(crate) mod shell;
+pub(crate) mod speakers;
 mod stations;
+pub(crate) mod table;
+mod wishes;
 
-use std::time::Duration;
+use self::table::commands;
 
-use futures_util::FutureExt;
-use jam_proto::error_code::ErrorCode;
-use jam_proto::ids::EntryId;
-use tokio::runtime::Builder;
-use tokio::time::timeout;
-
-use self::library::search;
-use self::playback::{keys, play, repeat};
-use self::queue::add::files;
-use self::queue::{export, listing, remove, titles};
-use self::rooms::{settings, status, wait};
-use self::speakers::outputs;
-use crate::common::edit::Editor;
-use crate::common::order_editor;
-use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::{Commands, Identity, join_as};
-use crate::listener::speaker::Start;
-use crate::options::hints::RoomHint;
-use crate::options::target::Target;
-use crate::options::{AnyVerb, Options, Verb};
-use crate::print::output::Output;
-use crate::print::text;
-
-fn for_join() -> Commands {
-    Commands {
-        keys: keys::edits,
-        submit: keys::submit,
-        run: |options, verb| run_any(options, verb, options.output()).boxed_local(),
-    }
-}
-
-/// A speaker is named after its login, unless `jam host` plays under that name already.
-fn speaker_name(options: &Options, command: &str) -> Option<String> {
-    options.has_host_login().then(|| command.to_owned())
-}
-
-/// Runs this process's command. Meanwhile it renews the lease of the downloads.
-pub(crate) async fn run_main(
-    typed: &Options,
-    verb: AnyVerb,
-    output: Output,
-) -> Result<(), Failure> {
-    let ended = tokio::select! {
-        ended = run_any(typed, verb, output).boxed_local() => ended,
-        never = downloads::keep_renewing(typed) => match never {},
-    };
-    // The command may have used another login, so the downloads' own cluster is asked.
-    if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::LoggedOut) {
-        downloads::check_in(typed).await;
-    }
-    ended
-        .map_err(|failure| typed.mention_host(failure))
-        .map_err(|failure| typed.mention_stopped_host(failure))
-        .map_err(|failure| typed.advise_guest(failure))
-}
-
-/// Does what the command line says.
-pub(crate) async fn run_any(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), Failure> {
-    let hint = RoomHint::of(&verb);
-    let ended = dispatch(typed, verb, output).boxed_local().await;
-    match hint {
-        Some(hint) => ended.map_err(|failure| hint.apply(failure)),
-        None => ended,
-    }
-}
-
-async fn dispatch(typed: &Options, verb: AnyVerb, output: Output) -> Result<(), Failure> {
-    match verb {
-        AnyVerb::Host(args) => Box::pin(host::run(typed, args)).await,
-        AnyVerb::Bridge(args) => bridge::run(typed, args).boxed_local().await,
-        AnyVerb::Live(args) => live::run(&typed.logged_in(), &args, output).boxed_local().await,
-        AnyVerb::AppPassword { verb } => {
-            Box::pin(people::app_passwords::run(&typed.logged_in(), verb)).await
-        }
-        AnyVerb::Scrobble { verb } => scrobbling::run(&typed.logged_in(), verb).boxed_local().await,
-        AnyVerb::CodeLogin(it) => people::code_login::run(typed, it.device).boxed_local().await,
-        AnyVerb::RemoveMachine(it) => {
-            cluster::members::remove_machine(&typed.logged_in(), &it.machine, it.force, output)
-                .await
-        }
-        AnyVerb::KeyedBackup(it) => {
-            cluster::run_with_keys(&typed.logged_in(), it.verb, &it.keys, output)
-                .boxed_local()
-                .await
-        }
-        AnyVerb::Machines(verb) => cluster::run_machines(&typed.logged_in(), verb, output).await,
-        AnyVerb::Offline(verb) => downloads::run(&typed.logged_in(), verb).boxed_local().await,
-        AnyVerb::Core(verb) => run(typed, verb, output).await,
-        AnyVerb::AddItems(args) => files::add(&typed.logged_in(), args, output).boxed_local().await,
-        AnyVerb::PlayItems(args) => {
-            play::play_items(&typed.logged_in(), args, output).boxed_local().await
-        }
-        AnyVerb::ShowRepeat => repeat::show(&typed.logged_in(), output).boxed_local().await,
-        AnyVerb::Order(mut verb) => {
-            let options = typed.logged_in();
-            titles::resolve_in(&options, &mut verb).boxed_local().await?;
-            order_editor::run(&options, verb, output).boxed_local().await
-        }
-        AnyVerb::Podcast(args) => podcasts::run(&typed.logged_in(), args).boxed_local().await,
-        AnyVerb::Station(args) => {
-            stations::run(&typed.logged_in(), args, output).boxed_local().await
-        }
-        AnyVerb::Collection(verb) => {
-            Box::pin(playlists::run(&typed.logged_in(), verb, output)).await
-        }
-        AnyVerb::Schedule(verb) => {
-            schedules::run(&typed.logged_in(), verb, output).boxed_local().await
-        }
-        AnyVerb::Party(verb) => party::run(&typed.logged_in(), verb, output).boxed_local().await,
-        AnyVerb::Radio(verb) => {
-            Box::pin(recommendations::run(&typed.logged_in(), verb, output)).await
-        }
-        AnyVerb::Search(args) => {
-            search::search(&typed.logged_in(), &args, output).boxed_local().await
-        }
-        AnyVerb::Catalog(verb) => library::run(&typed.logged_in(), verb, output).await,
-        AnyVerb::Listening(verb) => listening::run(&typed.logged_in(), verb, for_join()).await,
-    }
-}
-
-/// The same for the commands of [`Verb`].
-pub async fn run(typed: &Options, mut verb: Verb, output: Output) -> Result<(), Failure> {
-    let options = &match &mut verb {
-        Verb::Join(args) => people::follow_link(typed, &mut args.room).await?,
-        _ => typed.logged_in(),
-    };
-    match verb {
-        Verb::Person(verb) => people::run(typed, verb).await,
-        Verb::Rule(verb) => settings::run(options, verb, output).await,
-        Verb::Create { name } => status::create(options, &name, output).await,
-        Verb::Rooms(args) => status::list(options, &args, output).await,
-        Verb::Add(args) => files::add(options, args.into(), output).boxed_local().await,
-        Verb::Remove { words } => remove::remove(options, &words, output).boxed_local().await,
-        Verb::Join(args) => {
-            let identity = Identity::new(speaker_name(options, "jam join"), Start::Sounding);
-            join_as(options, None, &args, identity, for_join(), output).await
-        }
-        Verb::Outputs { host } => outputs::outputs(options, host.as_deref(), output),
-        Verb::Calibrate(args) => crate::commands::calibrate::run(options, args, output).await,
-        Verb::Cluster(verb) => cluster::run(options, verb, output).await,
-        Verb::Completions { shell } => shell::completions(shell),
-        Verb::Man { command } => shell::manual(command.as_deref()),
-        Verb::Use(room) => status::set_default(options, room.word(), output).await,
-        Verb::Status(args) => status::status(options, &args, output).await,
-        Verb::Queue(args) => listing::queue(options, &args, output).await,
-        Verb::History(args) => listing::history(options, &args, output).await,
-        Verb::Wait(args) => wait::wait(options, &args, output).await,
-        Verb::Rename { room, name } => {
-            Editor::open(options, room.word(), output).await?.rename(name).await
-        }
-        Verb::Play(args) => play::play(options, &args.words, output).boxed_local().await,
-        Verb::Pause(room) => Editor::open(options, room.word(), output).await?.pause().await,
-        Verb::Toggle(room) => Editor::open(options, room.word(), output).await?.toggle().await,
-        Verb::Seek { room, position } => {
-            Editor::open(options, room.word(), output).await?.seek(position).await
-        }
-        Verb::Skip { room, entry } => {
-            let mut editor = Editor::open(options, room.word(), output).await?;
-            editor.skip(entry.map(EntryId)).await?;
-            editor.wait_for_copy().await;
-            Ok(())
-        }
-        Verb::Back(room) => {
-            let mut editor = Editor::open(options, room.word(), output).await?;
-            editor.back().await?;
-            editor.wait_for_copy().await;
-            Ok(())
-        }
-        Verb::Move(args) => {
-            Editor::open(options, args.room.word(), output).await?.shift(&args).await
-        }
-        Verb::Shuffle(room) => Editor::open(options, room.word(), output).await?.shuffle().await,
-        Verb::Repeat(args) => {
-            Editor::open(options, args.room.word(), output).await?.repeat(args.what.into()).await
-        }
-        Verb::Export(room) => export::export(options, &room, output).await,
-        Verb::Clear(room) => Editor::open(options, room.word(), output).await?.clear().await,
-    }
-}
-
-/// The queue of the default room, each song with its number, if the cluster tells it in time. For a shell's completions.
-pub fn queue_within(options: &Options, limit: Duration) -> Option<Vec<(EntryId, String)>> {
-    let runtime = Builder::new_current_thread().enable_all().build().ok()?;
-    let looking = async {
-        let view = View::of(&mut Target::find(&options.logged_in(), None).await?).await?;
-        let queue = view.room.queue_at(view.settled());
-        Ok(queue.iter().map(|entry| (entry.id, text::entry_song(entry))).collect())
-    };
-    let looked: Result<_, Failure> =
-        runtime.block_on(async { timeout(limit, looking).await }).ok()?;
-    looked.ok()
+commands! {
+    Create(rooms::create::CreateArgs) in Room at 2,
+    Use(rooms::use_room::UseArgs) in Room at 4,
+    Rename(rooms::rename::RenameArgs) in Room at 7,
+    Rooms(rooms::list::RoomsArgs) in Room at 3,
+    Status(rooms::status::StatusArgs) in Room at 5,
+    Add(queue::add::AddArgs) in Queue at 1,
+    Play(playback::play::PlayArgs) in Playback at 1,
+    Pause(playback::pause::PauseArgs) in Playback at 2,
+    Toggle(playback::toggle::ToggleArgs) in Playback at 3,
+    Seek(playback::seek::SeekArgs) in Playback at 4,
+    Skip(playback::skip::SkipArgs) in Playback at 5,
+    Back(playback::back::BackArgs) in Playback at 7,
+    Queue(queue::list::QueueArgs) in Queue at 2,
+    Remove(queue::remove::RemoveArgs) in Queue at 3,
+    Move(queue::move_row::MoveArgs) in Queue at 4,
+    Clear(queue::clear::ClearArgs) in Queue at 7,
+    Shuffle(queue::shuffle::ShuffleArgs) in Queue at 6,
+    Repeat(playback::repeat::RepeatArgs) in Playback at 8,
+    History(queue::history::HistoryArgs) in Queue at 9,
+    Export(queue::export::ExportArgs) in Queue at 10,
+    Wait(rooms::wait::WaitArgs) in Shell at 1,
+    Join(speakers::join::JoinArgs) in Listening at 1,
+    Outputs(speakers::outputs::OutputsArgs) in Listening at 7,
+    Calibrate(calibrate::CalibrateArgs) in Listening at 8,
+    Vote(playback::vote::VoteArgs) in Playback at 6,
+    Note(queue::note::NoteArgs) in Queue at 8,
+    Room(rooms::settings::RoomSettingsArgs) in Room at 6,
+    Role(people::role::RoleArgs) in Member at 3,
+    Kick(people::kick::KickArgs) in Member at 4,
+    Ban(people::ban::BanArgs) in Member at 5,
+    Unban(people::unban::UnbanArgs) in Member at 6,
+    Close(rooms::close::CloseArgs) in Room at 8,
+    Invite(people::invite::InviteArgs) in Member at 1,
+    Invites(people::invites::InvitesArgs) in Member at 2,
+    Register(people::register::RegisterArgs) in Account at 1,
+    Login(people::login::LoginArgs) in Account at 2,
+    Logout(people::logout::LogoutArgs) in Account at 3,
+    Whoami(people::whoami::WhoamiArgs) in Account at 4,
+    Passwd(people::passwd::PasswdArgs) in Account at 5,
+    Devices(people::devices::DevicesArgs) in Account at 6,
+    Me(people::me::MeArgs) in Account at 8,
+    People(people::accounts::PeopleArgs) in Operator at 1,
+    Cluster(cluster::args::ClusterArgs) in Operator at 3,
+    Completions(shell::completions::CompletionsArgs) in Shell at 2,
+    Man(shell::man::ManArgs) in Shell at 3,
+    Host(host::args::HostArgs) in Room at 1,
+    Bridge(bridge::args::BridgeArgs) in Listening at 5,
+    Live(live::args::LiveArgs) in Live at 1,
+    AppPassword(people::app_passwords::AppPasswordArgs) in Account at 7,
+    Scrobble(scrobbling::ScrobbleArgs) in History at 5,
+    Search(library::search::SearchArgs) in Library at 1,
+    Upvote(queue::upvote::UpvoteArgs) in Queue at 5,
+    Songs(library::browse::SongsArgs) in Library at 2,
+    Albums(library::browse::AlbumsArgs) in Library at 3,
+    Artists(library::browse::ArtistsArgs) in Library at 4,
+    Genres(library::browse::GenresArgs) in Library at 5,
+    Lyrics(library::lyrics::LyricsArgs) in Library at 6,
+    Region(library::regions::RegionArgs) in Operator at 2,
+    Library(library::LibraryArgs) in Library at 7,
+    Similar(recommendations::similar::SimilarArgs) in Recommendation at 1,
+    Radio(recommendations::radio::RadioArgs) in Recommendation at 2,
+    Mix(recommendations::mix::MixArgs) in Recommendation at 3,
+    LastSong(party::last_song::LastSongArgs) in Party at 1,
+    Recap(party::recap::RecapArgs) in Party at 2,
+    Wishes(wishes::WishesArgs) in Party at 3,
+    Schedule(schedules::times::ScheduleArgs) in Schedule at 1,
+    Announce(schedules::announce::AnnounceArgs) in Schedule at 2,
+    Wall(schedules::wall::WallArgs) in Schedule at 3,
+    Download(downloads::update::DownloadArgs) in Offline at 1,
+    Downloads(downloads::DownloadsArgs) in Offline at 2,
+    Playlist(playlists::PlaylistArgs) in Playlist at 1,
+    Like(playlists::like::LikeArgs) in Playlist at 2,
+    Unlike(playlists::like::UnlikeArgs) in Playlist at 3,
+    Likes(playlists::likes::LikesArgs) in Playlist at 4,
+    Follow(playlists::follow::FollowArgs) in Playlist at 5,
+    Unfollow(playlists::follow::UnfollowArgs) in Playlist at 6,
+    Import(playlists::moving::MoveInArgs) in Playlist at 7,
+    Podcast(podcasts::args::PodcastArgs) in Podcast at 1,
+    Station(stations::StationArgs) in Station at 1,
+    Listen(speakers::listen::ListenArgs) in Listening at 2,
+    Here(speakers::here::HereArgs) in Listening at 3,
+    Speakers(speakers::SpeakersArgs) in Listening at 4,
+    Volume(speakers::volume::VolumeArgs) in Listening at 6,
+    Recent(plays::recent::RecentArgs) in History at 1,
+    Stats(plays::stats::StatsArgs) in History at 2,
+    Friends(plays::friends::FriendsArgs) in History at 3,
+    Privacy(plays::privacy::PrivacyArgs) in History at 4,
+    Report(plays::report::args::ReportArgs) in History at 6,
 }

@@ -8,11 +8,10 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use jam_world::World;
 
+use crate::command_line;
 use crate::error::Failure;
-use crate::options::volume::VolumeSource;
 use crate::print::output::Output;
 use crate::surroundings::Simulated;
-use crate::{commands, options};
 
 /// One run of `jam`. Its output can be read while it runs.
 #[derive(Clone)]
@@ -32,8 +31,7 @@ impl Invocation {
 
     /// Runs `jam` with these arguments, and returns its exit code.
     pub async fn run(&self, arguments: &[String]) -> u8 {
-        let command = VolumeSource::apart(run_command(arguments).boxed_local());
-        self.0.clone().run(command).await
+        self.0.clone().run(run_command(arguments).boxed_local()).await
     }
 
     /// What it has written to standard output so far.
@@ -48,7 +46,7 @@ impl Invocation {
 }
 
 async fn run_command(arguments: &[String]) -> u8 {
-    let (options, verb) = match options::read_arguments(arguments) {
+    let (options, command) = match command_line::read_arguments(arguments) {
         Ok(read) => read,
         Err(failure) => {
             let is_json = arguments.iter().any(|argument| argument == "--json");
@@ -57,7 +55,7 @@ async fn run_command(arguments: &[String]) -> u8 {
     };
 
     let output = options.output();
-    match commands::run_main(&options, verb, output).await {
+    match command_line::run_main(&options, command).await {
         Ok(()) => 0,
         Err(failure) => fail(output, &failure),
     }

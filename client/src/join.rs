@@ -2,6 +2,7 @@
 //!
 //! A [`Listener`] does it. It has one of two faces: the full screen ([`tui`]), or lines ([`plain`]).
 
+mod commands;
 mod controls;
 mod device;
 pub(crate) mod expelled;
@@ -48,12 +49,14 @@ use crate::listener::speaker::{Speaker, Start};
 use crate::listener::{Listener, ListenerConfig};
 use crate::net::connection::ClusterConnection;
 use crate::offline::source::Downloaded;
+use crate::options::Options;
+use crate::options::player_args::PlayerArgs;
 use crate::options::target::Target;
-use crate::options::{JoinArgs, Options, cache_size};
 use crate::print::output::Output;
 use crate::songs::disk::{CacheLimit, DiskCache};
 use crate::surroundings::is_simulated;
-pub use controls::{Commands, Edit, Pressed, Seen, Submit};
+pub use commands::{Asked, CommandLine, Commands, Job, JobKind};
+pub use controls::{Edit, Pressed, Seen, Submit};
 pub(crate) use device::Identity;
 pub use keys::RoomKey;
 pub(crate) use notices::{event_json, event_text};
@@ -61,12 +64,20 @@ pub(crate) use notices::{event_json, event_text};
 /// Under this name `jam host` remembers its volume. No speaker's name has a control character.
 const HOST: &str = "\0host";
 
-/// Listens until the time is over, or a key or a signal ends it. It begins in the room of `target` if there is one, and goes on in
-/// each room whose sound it is sent.
+/// The room in which a player begins.
+#[allow(clippy::large_enum_variant, reason = "a player has one")]
+pub(crate) enum FirstRoom<'a> {
+    Found(Target),
+    /// The one that this word names; without one, the default.
+    Named(Option<&'a str>),
+}
+
+/// Listens until the time is over, or a key or a signal ends it. It goes on in each room whose
+/// sound it is sent.
 pub(crate) async fn join_as(
     options: &Options,
-    target: Option<Target>,
-    args: &JoinArgs,
+    room: FirstRoom<'_>,
+    args: &PlayerArgs,
     identity: Identity,
     commands: Commands,
     output: Output,
@@ -88,7 +99,7 @@ pub(crate) async fn join_as(
         is_returning: false,
         is_back_in_silence: false,
     };
-    let mut departure = session.listen(target).await?;
+    let mut departure = session.listen(room).await?;
     while let Some(Departure { cluster, from, to, volume, channel }) = departure {
         // After a loan, a house speaker still takes the sound when its owner starts the music and no other one plays.
         let volunteers = session.identity.is_house && session.identity.start != Start::Silent;
@@ -107,7 +118,8 @@ pub(crate) async fn join_as(
                 room
             }
         };
-        departure = session.listen(Some(Target::new(options, cluster, room))).await?;
+        let target = Target::new(options, cluster, room);
+        departure = session.listen(FirstRoom::Found(target)).await?;
     }
     Ok(())
 }
@@ -115,16 +127,17 @@ pub(crate) async fn join_as(
 /// Plays downloaded songs until the time is over, or a key or a signal ends it.
 pub(crate) async fn play_offline(
     options: &Options,
-    args: &JoinArgs,
+    args: &PlayerArgs,
     downloaded: Downloaded,
     queue: &[TrackId],
+    line: CommandLine,
 ) -> Result<(), Failure> {
     let spec = OutputSpec::parse(args.output.as_deref().unwrap_or("default"));
     let spec = spec.map_err(|error| Failure::Usage(error.to_string()))?;
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
-    let memory = DeviceMemory::open(options, "", args.volume)?;
-    let args = &JoinArgs { volume: memory.get().volume, ..args.clone() };
+    let memory = DeviceMemory::open(options, "", args)?;
+    let args = &PlayerArgs { volume: memory.get().volume, ..args.clone() };
     let config = player_config(spec.clone(), args, options.trims()?);
     let output = options.output();
     let mut player = OfflinePlayer::start(options.author()?, config, downloaded, queue)?;
@@ -133,7 +146,7 @@ pub(crate) async fn play_offline(
         OutputClaim::start(&options.state_dir()?, &spec, &RoomCode::OUTSIDE, &player.player, false);
     let showing = async {
         match !args.headless && !args.plain && screen::can_be_full(output) {
-            true => tui::offline::run(&mut player, args, output).await,
+            true => tui::offline::run(&mut player, args, line, output).await,
             false => offline::lines::run(&mut player, args, output).await,
         }
     };
@@ -148,7 +161,7 @@ pub(crate) async fn play_offline(
 /// What stays the same from room to room.
 struct Session<'a> {
     options: &'a Options,
-    args: &'a JoinArgs,
+    args: &'a PlayerArgs,
     commands: Commands,
     output: Output,
     spec: OutputSpec,
@@ -174,14 +187,14 @@ struct Departure {
 
 impl Session<'_> {
     /// Listens to one room. Returns where the player goes next, unless it ends.
-    async fn listen(&self, target: Option<Target>) -> Result<Option<Departure>, Failure> {
+    async fn listen(&self, room: FirstRoom<'_>) -> Result<Option<Departure>, Failure> {
         let &Self { options, args, commands, output, leave_at, .. } = self;
         let is_full = !args.headless && !args.plain && screen::can_be_full(output);
         let settings = is_full.then(|| tui::Settings::read(args)).transpose()?;
         let cache = self.open_cache()?;
-        let mut target = match target {
-            Some(target) => target,
-            None => Target::find(options, args.room.word()).await?,
+        let mut target = match room {
+            FirstRoom::Found(target) => target,
+            FirstRoom::Named(word) => Target::find(options, word).await?,
         };
         if !self.is_returning && !self.is_back_in_silence {
             target.used(None);
@@ -320,7 +333,7 @@ impl Session<'_> {
         let cannot =
             |error| Failure::local(format!("can't use the song cache in {}", dir.display()), error);
         let world = self.options.dialer()?.world().clone();
-        let mb = cache_size::chosen(self.args.cache_mb);
+        let mb = self.args.choices.cache_mb;
         let limit = CacheLimit { mb, is_beside_node: self.identity.is_host };
         DiskCache::for_player(&world, dir.clone(), limit).map_err(cannot)
     }
@@ -333,7 +346,7 @@ impl Session<'_> {
     ) -> Result<Listening, Failure> {
         let (Target { cluster, room, .. }, Self { options, args, spec, user, .. }) = (target, self);
         let Identity { id, name, start, is_host, waits_for_output, is_house, .. } = &self.identity;
-        let memory = DeviceMemory::open(options, if *is_host { HOST } else { name }, args.volume)?;
+        let memory = DeviceMemory::open(options, if *is_host { HOST } else { name }, args)?;
         let remembered = memory.get();
         let config = self.config(cluster, room, cache, remembered.volume)?;
         let listener = self.start_listener(
@@ -368,7 +381,7 @@ impl Session<'_> {
     }
 }
 
-fn player_config(output: OutputSpec, args: &JoinArgs, trims: Trims) -> PlayerConfig {
+fn player_config(output: OutputSpec, args: &PlayerArgs, trims: Trims) -> PlayerConfig {
     PlayerConfig {
         output,
         host: args.host.clone(),

@@ -1,7 +1,7 @@
 //! Listen together: the jam command line and the player behind it.
 //!
 //! ```text
-//!  cli ─▶ commands ─▶ session ─▶ connection ─▶ nodes      edits: numbered, written down, sent until settled
+//!  commands ─▶ session ─▶ connection ─▶ nodes             edits: numbered, written down, sent until settled
 //!
 //!  join ─▶ listener:
 //!        follow (the room) ─┐
@@ -39,11 +39,13 @@
 //!
 //! | Layer | Job |
 //! | --- | --- |
+//! | `compat` | The released paths, and the released command line types as adapters |
 //! | `in_process` | Runs commands inside a test |
-//! | `commands` | What each command does |
-//! | `common` | What the commands share |
+//! | `command_line` | Reads a command line, prints help, and runs the command |
+//! | `commands` | Each command with its arguments and its action, by feature |
+//! | `common` | What the commands share: reading and editing a room, the catalog, request ids |
 //! | `join` | The terminal of `jam join` |
-//! | `options` | Flags, arguments and the config file |
+//! | `options` | The global options, the config file, and the login and room that they lead to |
 //! | `listener` | Follows a room and its clock, and drives the player |
 //! | `offline` | Encrypted downloads, their lease and their plays |
 //! | `songs` | Uploads, downloads and the cache |
@@ -55,6 +57,7 @@
 //! | `surroundings` | The machine and the standard streams of a command |
 
 pub mod audio;
+mod command_line;
 mod commands;
 mod common;
 mod compat;
@@ -66,28 +69,28 @@ mod join;
 pub mod listener;
 pub mod net;
 mod offline;
-pub mod options;
+mod options;
 pub mod print;
 pub mod songs;
 mod surroundings;
 
+pub use compat::cli;
 #[doc(hidden)]
 pub use compat::*;
-pub use options as cli;
 
 use std::process::ExitCode;
 
-use clap_complete::CompleteEnv;
-use cli::{AnyVerb, Unread};
+use command_line::Unread;
 use error::Failure;
 use jam_cli::is_json_asked_for;
+use options::double_click;
 use print::log;
 use print::output::{self, Output};
 
 /// The `jam` command: reads the command line, does what it says, and returns the exit code. `commit`: what it was built from.
 pub fn run(commit: Option<&'static str>) -> ExitCode {
-    match cli::double_click::has_happened() {
-        true => cli::double_click::offer(|| run_command(commit)),
+    match double_click::has_happened() {
+        true => double_click::offer(|| run_command(commit)),
         false => run_command(commit),
     }
 }
@@ -95,11 +98,9 @@ pub fn run(commit: Option<&'static str>) -> ExitCode {
 fn run_command(commit: Option<&'static str>) -> ExitCode {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_as_told();
-    let program = cli::program(commit);
-    cli::complete_entries_by(commands::queue_within);
-    // A shell that completes a word runs `jam` with a variable of its own.
-    CompleteEnv::with_factory(|| program.prepare(cli::command())).complete();
-    let (options, verb) = match cli::read(&program, cli::command(), AnyVerb::read) {
+    let program = command_line::program(commit);
+    command_line::complete_for_shell(&program);
+    let (options, command) = match command_line::read(&program) {
         Ok(read) => read,
         Err(Unread::Wrong(failure)) => return failed(Output::new(is_json_asked_for()), &failure),
         Err(Unread::Help(help)) => {
@@ -120,11 +121,11 @@ fn run_command(commit: Option<&'static str>) -> ExitCode {
         Ok(traces) => traces,
         Err(sentence) => return failed(output, &Failure::Usage(sentence)),
     };
-    let is_done = verb.changes_something();
+    let is_done = command.args().changes_something();
     let ended =
         match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
             Ok(runtime) => {
-                let ended = runtime.block_on(commands::run_main(&options, verb, output));
+                let ended = runtime.block_on(command_line::run_main(&options, command));
                 // A blocking read that hangs (a file on a dead network disk) must not keep the process.
                 runtime.shutdown_background();
                 ended

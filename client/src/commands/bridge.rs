@@ -2,6 +2,7 @@
 //!
 //! In its own room it takes no part in hand-offs and records no plays. With an account it is also a house speaker.
 
+pub(super) mod args;
 mod devices;
 mod events;
 mod house;
@@ -21,17 +22,21 @@ use jam_proto::room::Room;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+use self::args::{BridgeArgs, BridgeDeviceVerb, BridgeFlags, BridgeVerb};
 use self::house::HouseBridge;
-use super::{View, people};
+use super::people;
 use crate::audio::{OutputSpec, PlayerConfig, Sink, Trims, VirtualSpec};
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
 use crate::error::Failure;
-use crate::join::expelled;
 use crate::join::signals::EndSignals;
+use crate::join::{JobKind, expelled};
 use crate::listener::bridge_link::{BridgeLink, explain};
 use crate::listener::speaker::standby::{Assignment, Standby};
 use crate::listener::{Listener, ListenerConfig, ListenerSnapshot, Relay};
+use crate::options::player_args::chosen_cache_mb;
 use crate::options::target::Target;
-use crate::options::{BridgeArgs, BridgeFlags, Options, RoomArg, cache_size};
+use crate::options::{Options, RoomArg};
 use crate::print::live::ShownLive;
 use crate::print::output::Output;
 use crate::print::text;
@@ -39,29 +44,46 @@ use crate::songs::disk::{CacheLimit, DiskCache};
 
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(super) async fn run(typed: &Options, args: BridgeArgs) -> Result<(), Failure> {
-    if let Some(verb) = args.verb {
-        return devices::run(&typed.logged_in(), args.room.word(), verb).await;
-    }
-    args.flags.validate()?;
-    if !args.flags.is_on() {
-        let why = "say what to serve: --snapcast, --stream, --upnp, --to NAME or --pipe PATH";
-        return Err(Failure::Usage(why.into()));
-    }
-    let find = async |typed: &Options| find_room(typed, args.room.clone()).await;
-    let (mut options, target) = typed.wait_for_cluster(args.stay, find).await?;
-    // Only the repeated attempts are quiet.
-    options.quiet = typed.quiet;
-    let mut end =
-        EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
-    let stop = async {
-        tokio::select! {
-            Some(()) = OptionFuture::from(args.stay.map(sleep)) => {}
-            () = end.recv() => {}
+impl Run for BridgeArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let typed = context.typed;
+        if let Some(verb) = self.verb {
+            return devices::run(&typed.logged_in(), self.room.word(), verb).await;
         }
-    };
-    let cache = CacheLimit { mb: cache_size::chosen(args.cache_mb), is_beside_node: false };
-    serve(&options, target, &args.flags, !args.no_normalize, cache, stop).await
+        self.flags.validate()?;
+        if !self.flags.is_on() {
+            let why = "say what to serve: --snapcast, --stream, --upnp, --to NAME or --pipe PATH";
+            return Err(Failure::Usage(why.into()));
+        }
+        let find = async |typed: &Options| find_room(typed, self.room.clone()).await;
+        let (mut options, target) = typed.wait_for_cluster(self.stay, find).await?;
+        // Only the repeated attempts are quiet.
+        options.quiet = typed.quiet;
+        let mut end = EndSignals::listen()
+            .map_err(|error| Failure::local("can't listen for signals", error))?;
+        let stop = async {
+            tokio::select! {
+                Some(()) = OptionFuture::from(self.stay.map(sleep)) => {}
+                () = end.recv() => {}
+            }
+        };
+        let cache =
+            CacheLimit { mb: chosen_cache_mb(&self.sources, self.cache_mb), is_beside_node: false };
+        serve(&options, target, &self.flags, !self.no_normalize, cache, stop).await
+    }
+
+    fn changes_something(&self) -> bool {
+        match &self.verb {
+            None | Some(BridgeVerb::Urls) => false,
+            Some(BridgeVerb::Devices { verb: None | Some(BridgeDeviceVerb::List) }) => false,
+            Some(_) => true,
+        }
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        // Without a further word, it never ends.
+        self.verb.is_some().then_some(JobKind::Other)
+    }
 }
 
 /// Succeeds once a majority answers. Returns the options with their login, which a link may have made.

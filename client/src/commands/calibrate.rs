@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use clap::Args;
 use cpal::traits::DeviceTrait;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::time::{Flicks, SharedTime};
@@ -24,11 +25,13 @@ use crate::audio::{
     AudioError, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, Trims, find_output,
     open_host,
 };
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
 use crate::listener::clock::{Clock, ClockConfig};
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::{News, Reporter};
-use crate::options::{CalibrateArgs, Options};
+use crate::options::Options;
+use crate::options::player_args::trim;
 use crate::print::output::Output;
 use crate::print::text;
 
@@ -36,8 +39,43 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Until the clicks are in place.
 const SETTLES: Duration = Duration::from_secs(3);
 
+/// Measure an audio device's latency and save the correction
+#[derive(Args, Debug, Clone)]
+#[command(
+    after_help = "Examples:\n  jam calibrate\n  jam calibrate --output alsa:hw:1 --set 120\n\nThe device clicks at every whole second. With a microphone, jam measures the latency automatically.\nWithout one, run `jam calibrate --by-ear` on a second, calibrated machine too, and move the clicks\ntogether with the arrow keys."
+)]
+pub struct CalibrateArgs {
+    /// A device from `jam outputs` [default: the system's device]
+    #[arg(long, value_name = "DEVICE")]
+    pub output: Option<String>,
+    /// The audio backend: alsa, or pulseaudio (also for PipeWire)
+    #[arg(long)]
+    pub host: Option<String>,
+    /// Save this correction without measuring
+    #[arg(long, allow_negative_numbers = true, value_name = "MS", value_parser = trim, conflicts_with = "clear")]
+    pub set: Option<f64>,
+    /// Delete the saved correction for this device
+    #[arg(long)]
+    pub clear: bool,
+    /// Compare the clicks by ear, without a microphone
+    #[arg(long)]
+    pub by_ear: bool,
+}
+
+impl Run for CalibrateArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+        calibrate(options, self, output).await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+}
+
 /// Finds out an output's trim and keeps it.
-pub async fn run(options: &Options, args: CalibrateArgs, output: Output) -> Result<(), Failure> {
+async fn calibrate(options: &Options, args: CalibrateArgs, output: Output) -> Result<(), Failure> {
     let wanted = wanted(args.output.as_deref())?;
     let host = open_host(args.host.as_deref(), wanted.as_deref()).map_err(refusal)?;
     let device = find_output(&host, wanted.as_deref()).map_err(refusal)?;

@@ -1,7 +1,8 @@
-//! For operators.
+//! `jam cluster`: for operators.
 
-pub(super) mod backup;
-mod certs;
+pub(crate) mod args;
+pub(crate) mod backup;
+pub(crate) mod certs;
 mod check;
 pub(super) mod download;
 mod invite;
@@ -17,73 +18,84 @@ use jam_proto::ids::TrackId;
 use jam_proto::wire::v1 as wire;
 use serde_json::{Value, json};
 
+use self::args::{ClusterArgs, ClusterVerb};
 use crate::common::look::unanswered;
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
+use crate::join::JobKind;
 use crate::net::connection::ClusterConnection;
-use crate::options::{BackupKeys, ClusterVerb, MachinesVerb, Options};
 use crate::print::output::Output;
 use crate::print::text;
 
-pub(super) async fn run(
-    options: &Options,
-    verb: ClusterVerb,
-    output: Output,
-) -> Result<(), Failure> {
-    run_with_keys(options, verb, &BackupKeys::default(), output).await
-}
+impl Run for ClusterArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let logged_in = context.logged_in();
+        let options = &logged_in.or_waiting_host();
+        let output = context.output();
 
-pub(super) async fn run_with_keys(
-    options: &Options,
-    verb: ClusterVerb,
-    keys: &BackupKeys,
-    output: Output,
-) -> Result<(), Failure> {
-    let options = &options.or_waiting_host();
-    // Begins when it is waited for.
-    let cluster = options.find_for_operator();
-    match verb {
-        ClusterVerb::Status => status::status(&mut cluster.await?, output).await,
-        ClusterVerb::Members => cluster.await.map(|cluster| status::members(&cluster, output)),
-        ClusterVerb::Check => check::check(&mut cluster.await?, output).await,
-        ClusterVerb::Transfer { to } => {
-            transfer(&mut cluster.await?, to.unwrap_or(0), output).await
+        // Begins when it is waited for.
+        let cluster = options.find_for_operator();
+        match self.verb {
+            ClusterVerb::Status => status::status(&mut cluster.await?, output).await,
+            ClusterVerb::Members => cluster.await.map(|cluster| status::members(&cluster, output)),
+            ClusterVerb::Check => check::check(&mut cluster.await?, output).await,
+            ClusterVerb::Transfer { to } => {
+                transfer(&mut cluster.await?, to.unwrap_or(0), output).await
+            }
+            ClusterVerb::Drain { node, undo } => {
+                members::drain(&mut cluster.await?, wire::DrainRequest { node, undo }, output).await
+            }
+            ClusterVerb::Replace { node } => replace(&mut cluster.await?, node, output).await,
+            ClusterVerb::Add { node } => {
+                members::add(&mut cluster.await?, node, false, output).await
+            }
+            ClusterVerb::Promote { node } => {
+                members::promote(&mut cluster.await?, node, output).await
+            }
+            ClusterVerb::Move { node, address } => {
+                members::move_to(&mut cluster.await?, node, &address, output).await
+            }
+            ClusterVerb::Remove { node, force } => {
+                members::remove_machine(&logged_in, &node, force, output).await
+            }
+            ClusterVerb::FeatureLevel { verb } => {
+                level::run(&mut cluster.await?, verb, output).await
+            }
+            ClusterVerb::Raise { force } => level::raise(&mut cluster.await?, force, output).await,
+            ClusterVerb::Songs { lost } => songs(&mut cluster.await?, lost, output).await,
+            ClusterVerb::Snapshot => snapshot(&mut cluster.await?, output).await,
+            ClusterVerb::Backup(args) => backup::run(options, args, output).await,
+            ClusterVerb::Restore { backup, data, identity } => {
+                backup::restore(&backup, &data, identity.as_deref(), output).await
+            }
+            ClusterVerb::Recover { data, yes } => {
+                recover::recover(options, &data, yes, output).await
+            }
+            ClusterVerb::Certs(args) => certs::run(&args, output),
+            ClusterVerb::Invite { lifetime } => invite::run(options, lifetime, output).await,
+            ClusterVerb::Settings { name, value } => {
+                settings::run(options, name, value, output).await
+            }
+            ClusterVerb::AddEdge { node } => {
+                members::add(&mut cluster.await?, node, true, output).await
+            }
         }
-        ClusterVerb::Drain { node, undo } => {
-            members::drain(&mut cluster.await?, wire::DrainRequest { node, undo }, output).await
-        }
-        ClusterVerb::Replace { node } => replace(&mut cluster.await?, node, output).await,
-        ClusterVerb::Add { node } => members::add(&mut cluster.await?, node, false, output).await,
-        ClusterVerb::Promote { node } => members::promote(&mut cluster.await?, node, output).await,
-        ClusterVerb::Move { node, address } => {
-            members::move_to(&mut cluster.await?, node, &address, output).await
-        }
-        ClusterVerb::Remove { node, force } => {
-            members::remove(&mut cluster.await?, wire::RemoveRequest { node, force }, output).await
-        }
-        ClusterVerb::FeatureLevel { verb } => level::run(&mut cluster.await?, verb, output).await,
-        ClusterVerb::Raise { force } => level::raise(&mut cluster.await?, force, output).await,
-        ClusterVerb::Songs { lost } => songs(&mut cluster.await?, lost, output).await,
-        ClusterVerb::Snapshot => snapshot(&mut cluster.await?, output).await,
-        ClusterVerb::Backup(args) => backup::run(options, args, keys, output).await,
-        ClusterVerb::Restore { backup, data } => {
-            backup::restore(&backup, &data, keys, output).await
-        }
-        ClusterVerb::Recover { data, yes } => recover::recover(options, &data, yes, output).await,
-        ClusterVerb::Certs(args) => certs::run(&args, output),
     }
-}
 
-pub(super) async fn run_machines(
-    options: &Options,
-    verb: MachinesVerb,
-    output: Output,
-) -> Result<(), Failure> {
-    let options = &options.or_waiting_host();
-    match verb {
-        MachinesVerb::Invite { lifetime } => invite::run(options, lifetime, output).await,
-        MachinesVerb::Settings { name, value } => settings::run(options, name, value, output).await,
-        MachinesVerb::AddEdge { node } => {
-            members::add(&mut options.find_for_operator().await?, node, true, output).await
+    fn changes_something(&self) -> bool {
+        match &self.verb {
+            ClusterVerb::Status | ClusterVerb::Members | ClusterVerb::Check => false,
+            ClusterVerb::Songs { lost } => lost.is_some(),
+            ClusterVerb::FeatureLevel { verb } => verb.is_some(),
+            ClusterVerb::Backup(args) => args.verb.is_none(),
+            _ => true,
+        }
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        match self.verb {
+            ClusterVerb::Status | ClusterVerb::Members | ClusterVerb::Check => Some(JobKind::Other),
+            _ => None,
         }
     }
 }

@@ -1,24 +1,27 @@
-//! `jam download`, `jam downloads` and `jam listen --offline`.
+//! `jam downloads`, and what it shares with `jam download` and `jam listen --offline`.
 
 pub(super) mod listen;
-mod update;
+pub(super) mod update;
 
 use std::convert::Infallible;
 use std::fs::{File, TryLockError};
 use std::time::Duration;
 
+use clap::{Args, Subcommand};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::LeaseRequest;
 use jam_proto::wire::v1::offline_client::OfflineClient;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
+use crate::join::JobKind;
 use crate::net::connection::ClusterConnection;
 use crate::offline::ledger::Ledger;
 use crate::offline::lists::{List, Lists};
 use crate::offline::store::Store;
-use crate::options::{DownloadsVerb, OfflineVerb, Options};
+use crate::options::Options;
 use crate::print::dates::day;
 use crate::print::text;
 pub(super) use listen::listen;
@@ -29,20 +32,63 @@ const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
 const RENEW_INTERVAL: Duration = Duration::from_secs(600);
 const DAY_SECS: u32 = 24 * 3600;
 
-pub(super) async fn run(options: &Options, verb: OfflineVerb) -> Result<(), Failure> {
-    match verb {
-        OfflineVerb::Download(args) => update::download(options, &args).await,
-        OfflineVerb::Downloads { verb } => match verb {
-            None => show(options),
-            Some(DownloadsVerb::Remove { name }) => remove(options, Some(&name)).await,
-            Some(DownloadsVerb::Clear) => remove(options, None).await,
-            Some(DownloadsVerb::Lease { secs }) => lease(options, secs).await,
-        },
+/// List or remove this device's downloads
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam downloads\n  jam downloads remove \"Road trip\"\n  jam downloads lease 90d"
+)]
+pub(crate) struct DownloadsArgs {
+    #[command(subcommand)]
+    pub verb: Option<DownloadsVerb>,
+}
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum DownloadsVerb {
+    /// Remove one download from this device
+    #[command(after_help = "Example:\n  jam downloads remove \"Road trip\"")]
+    Remove {
+        /// Its id or its exact name
+        #[arg(value_name = "ID")]
+        name: String,
+    },
+    /// Remove all of your downloads from this device
+    #[command(after_help = "Example:\n  jam downloads clear")]
+    Clear,
+    /// Show how long downloads play without contact, or set it (for operators)
+    #[command(after_help = "Examples:\n  jam downloads lease 90d\n  jam downloads lease off")]
+    Lease {
+        /// A time such as 30d, or off
+        #[arg(value_name = "TIME", value_parser = lease_secs)]
+        secs: Option<u32>,
+    },
+    /// List them, as `jam downloads` does
+    #[command(after_help = "Example:\n  jam downloads list")]
+    List,
+}
+
+impl Run for DownloadsArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        match self.verb.unwrap_or(DownloadsVerb::List) {
+            DownloadsVerb::List => show(options),
+            DownloadsVerb::Remove { name } => remove(options, Some(&name)).await,
+            DownloadsVerb::Clear => remove(options, None).await,
+            DownloadsVerb::Lease { secs } => lease(options, secs).await,
+        }
+    }
+
+    fn changes_something(&self) -> bool {
+        !matches!(self.verb, None | Some(DownloadsVerb::List | DownloadsVerb::Lease { secs: None }))
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
     }
 }
 
 /// Runs beside every command.
-pub(super) async fn keep_renewing(typed: &Options) -> Infallible {
+pub(crate) async fn keep_renewing(typed: &Options) -> Infallible {
     loop {
         sleep(RENEW_INTERVAL).await;
         check_in(typed).await;
@@ -50,7 +96,7 @@ pub(super) async fn keep_renewing(typed: &Options) -> Infallible {
 }
 
 /// Contacts the cluster if there are downloads.
-pub(super) async fn check_in(typed: &Options) {
+pub(crate) async fn check_in(typed: &Options) {
     let options = typed.logged_in();
     if matches!(options.downloads(), Ok(Some(_))) {
         try_contact(&options).await;
@@ -183,4 +229,14 @@ fn summary(store: &Store, list: &List) -> (Value, String) {
 
 fn no_downloads() -> Failure {
     Failure::refused(ErrorCode::ItemUnknown, NONE)
+}
+
+/// A bare number is refused, since 30 may mean days.
+fn lease_secs(text: &str) -> Result<u32, String> {
+    const SECS_MAX: u64 = 3650 * 24 * 3600;
+    match humantime::parse_duration(text).map(|time| time.as_secs()) {
+        _ if text == "off" => Ok(0),
+        Ok(secs @ 1..=SECS_MAX) => Ok(secs as u32),
+        _ => Err("must be a time from 1s to 3650d, such as 30d, or off".to_owned()),
+    }
 }

@@ -4,6 +4,7 @@
 //! the same command resumes after a crash at any point.
 
 mod account;
+pub(super) mod args;
 mod backup_thread;
 mod backups;
 mod banner;
@@ -38,17 +39,31 @@ mod swap;
 mod takeover;
 mod watch;
 
+use self::args::HostArgs;
 use self::folder::{Folder, LastRun};
 use self::last_backup::LastBackup;
 use self::node::Node;
 use self::player::{Player, Stop};
 use self::sources::Sources;
 use crate::audio::OutputSpec;
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
+use crate::join::Commands;
 use crate::join::signals::EndSignals;
-use crate::options::{HostArgs, Options, hosts};
+use crate::options::{Options, hosts};
 
-pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failure> {
+impl Run for HostArgs {
+    async fn run(mut self, context: Context<'_>) -> Result<(), Failure> {
+        self.apply_sources();
+        Box::pin(run(context.typed, self, context.screen)).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+}
+
+async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<(), Failure> {
     args.validate()?;
     second_folder::check_key(&args)?;
     let output = args.output.as_deref().map(OutputSpec::parse).transpose();
@@ -66,7 +81,8 @@ pub(super) async fn run(typed: &Options, mut args: HostArgs) -> Result<(), Failu
     };
     let mut node = Node::start(typed, &folder, &folder.node(), &args, &sources)?;
     let local = node::options(typed, node.listen)?;
-    let (mut player, run) = (Player::new(&local, &args, &folder), LastRun::of(&args, node.listen));
+    let mut player = Player::new(&local, &args, &folder, commands);
+    let run = LastRun::of(&args, node.listen);
     let mut last_backup = LastBackup::new(&folder.path);
     let hold_node = node.hold_at_shutdown();
     let ended = tokio::select! {

@@ -1,5 +1,6 @@
 //! `jam live`: sends a pipe, a FIFO or a capture device into a room, or has the cluster fetch a station.
 
+pub(super) mod args;
 mod follow;
 mod push;
 mod send;
@@ -11,7 +12,6 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::live::chunk::number_at;
 use jam_proto::live::{Change, Kind, NAME_BYTES_MAX};
-use jam_proto::room::Sounding;
 use jam_proto::wire::v1::live_chunks_client::LiveChunksClient;
 use jam_proto::wire::v1::live_client::LiveClient;
 use jam_proto::wire::v1::{EndLiveRequest, FetchChunksRequest, StartLiveRequest};
@@ -19,16 +19,18 @@ use jam_sender::Sender;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
+use self::args::{LiveAction, LiveArgs, LiveSource};
 use self::follow::{Ending, FollowedRoom};
 use self::push::Pusher;
 use self::send::SharedClock;
 use self::source::Source;
-use super::View;
 use crate::common::once;
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
 use crate::error::Failure;
 use crate::join::signals::EndSignals;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{LiveAction, LiveArgs, LiveSource, Options};
 use crate::print::output::Output;
 use crate::print::text;
 
@@ -36,30 +38,30 @@ use crate::print::text;
 const STATION_TIMEOUT: Duration = Duration::from_secs(12);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-pub(super) async fn run(options: &Options, args: &LiveArgs, output: Output) -> Result<(), Failure> {
-    if args.inputs {
-        source::list_inputs(output);
-        return Ok(());
-    }
-    let (room, action) = args.action()?;
-    let target = match (room, &action) {
-        (Some(_), _) | (None, LiveAction::Stop) => Target::find(options, room).await?,
-        (None, _) => Target::find_to_play(options).await?,
-    };
-    let mut live = LiveCommand { options, args, output, target };
-    match action {
-        LiveAction::Stop => live.stop().await,
-        LiveAction::Station(url) => live.play_station(url).await,
-        LiveAction::Send(source) => live.send(&source).await,
-    }
-}
+impl Run for LiveArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
 
-impl View {
-    /// The current song, for a command that means what is heard. The song that waits for live sound is not that.
-    pub(super) fn heard_song(&self) -> Result<Sounding, Failure> {
-        let Some(live) = self.room.current_live() else { return Ok(self.current()) };
-        let why = format!("{} is live sound, not a song; name a song", text::clean(&live.name));
-        Err(Failure::refused(ErrorCode::EntryUnknown, why))
+        if self.inputs {
+            source::list_inputs(output);
+            return Ok(());
+        }
+        let (room, action) = self.action()?;
+        let target = match (room, &action) {
+            (Some(_), _) | (None, LiveAction::Stop) => Target::find(options, room).await?,
+            (None, _) => Target::find_to_play(options).await?,
+        };
+        let mut live = LiveCommand { options, args: &self, output, target };
+        match action {
+            LiveAction::Stop => live.stop().await,
+            LiveAction::Station(url) => live.play_station(url).await,
+            LiveAction::Send(source) => live.send(&source).await,
+        }
+    }
+
+    fn changes_something(&self) -> bool {
+        !self.inputs
     }
 }
 

@@ -1,5 +1,10 @@
 //! The commands that control a room's music.
 
-pub(super) mod keys;
-pub(super) mod play;
-pub(super) mod repeat;
+pub(crate) mod back;
+pub(crate) mod pause;
+pub(crate) mod play;
+pub(crate) mod repeat;
+pub(crate) mod seek;
+pub(crate) mod skip;
+pub(crate) mod toggle;
+pub(crate) mod vote;

@@ -1,9 +1,12 @@
 //! `jam playlist`, and the commands for likes and follows.
 
+mod args;
 mod edit;
+pub(super) mod follow;
 mod import;
-mod likes;
-mod moving;
+pub(super) mod like;
+pub(super) mod likes;
+pub(super) mod moving;
 mod names;
 mod reimport;
 mod rules;
@@ -12,35 +15,64 @@ mod show;
 mod smart;
 mod trash;
 
+use clap::Args;
 use jam_proto::wire::v1::ChangePlaylistRequest;
 
+use self::args::{Page, PlaylistVerb, Which};
 use self::service::Service;
 pub(super) use self::show::add_to_export;
-use crate::common::once::RequestId;
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
-use crate::options::{CollectionVerb, Options, PlaylistVerb};
-use crate::print::output::Output;
+use crate::join::JobKind;
 
-pub(super) async fn run(
-    options: &Options,
-    verb: CollectionVerb,
-    output: Output,
-) -> Result<(), Failure> {
-    let mut service = Service::open(options, output).await?;
-    let id = RequestId::open(options, &service.catalog.cluster, &(&verb, &options.default_room))?;
-    service.request.clone_from(&id.text);
-    id.close(match verb {
-        CollectionVerb::Playlist(verb) => Box::pin(playlist(&mut service, verb)).await,
-        CollectionVerb::Import(args) => Box::pin(service.move_in(&args)).await,
-        CollectionVerb::Like(args) => service.like(&args, false).await,
-        CollectionVerb::Unlike(args) => service.like(&args, true).await,
-        CollectionVerb::Likes { kind, page } => match kind {
-            None if !output.is_json() => service.print_all_likes(page).await,
-            kind => service.print_likes(&[kind.as_deref().unwrap_or("song")], page).await,
-        },
-        CollectionVerb::Follow(args) => service.follow(&args, false).await,
-        CollectionVerb::Unfollow(args) => service.follow(&args, true).await,
-    })
+/// List, create, edit, share, import and play playlists
+#[derive(Args, Debug)]
+#[command(
+    alias = "playlists",
+    after_help = "Examples:\n  jam playlist create \"Road trip\"\n  jam playlist add road blue monday\n  jam playlist play road --shuffle"
+)]
+pub(crate) struct PlaylistArgs {
+    #[command(subcommand)]
+    verb: Option<PlaylistVerb>,
+}
+
+impl Run for PlaylistArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let verb = self.into_verb();
+        let (mut service, id) = Service::open_once(options, &request_key(&verb)).await?;
+        id.close(Box::pin(playlist(&mut service, verb)).await)
+    }
+
+    fn changes_something(&self) -> bool {
+        use PlaylistVerb::{Deleted, Export, List, Show};
+        !matches!(self.verb, None | Some(List { .. } | Show { .. } | Export { .. } | Deleted(_)))
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        match self.verb {
+            // One never ends, and the output of the other is meant for a file.
+            Some(PlaylistVerb::Show { watch: true, .. } | PlaylistVerb::Export { .. }) => None,
+            _ => Some(JobKind::MayAdd),
+        }
+    }
+}
+
+impl PlaylistArgs {
+    fn into_verb(self) -> PlaylistVerb {
+        self.verb.unwrap_or(PlaylistVerb::List { public: false, of: None, page: Page::default() })
+    }
+}
+
+/// For [`Service::open_once`].
+fn request_key(verb: &PlaylistVerb) -> String {
+    let (name, playlist) = match verb {
+        PlaylistVerb::Delete { playlist } => ("Delete", playlist),
+        PlaylistVerb::Restore { playlist } => ("Restore", playlist),
+        PlaylistVerb::Erase { playlist } => ("Erase", playlist),
+        _ => return format!("Playlist({verb:?})"),
+    };
+    format!("Playlist({name}(Words {{ playlist: {playlist:?} }}))")
 }
 
 async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), Failure> {
@@ -85,9 +117,44 @@ async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
         PlaylistVerb::Export { which, prefix } => {
             service.export(&which.into(), &prefix.unwrap_or_default()).await
         }
-        PlaylistVerb::Delete(which) => service.delete(&which.into()).await,
+        PlaylistVerb::Delete { playlist } => service.delete(&Which::of(&playlist)).await,
         PlaylistVerb::Deleted(page) => service.print_deleted(page).await,
-        PlaylistVerb::Restore(which) => service.restore(&which.into()).await,
-        PlaylistVerb::Erase(which) => service.erase(&which.into()).await,
+        PlaylistVerb::Restore { playlist } => service.restore(&Which::of(&playlist)).await,
+        PlaylistVerb::Erase { playlist } => service.erase(&Which::of(&playlist)).await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        args: PlaylistArgs,
+    }
+
+    fn key(line: &str) -> String {
+        request_key(&Line::parse_from(line.split(' ')).args.into_verb())
+    }
+
+    #[test]
+    fn request_keys_stay_as_released() {
+        assert_eq!(key("playlist create road"), r#"Playlist(Create { name: "road", ids: [] })"#);
+        assert_eq!(
+            key("playlist follow road"),
+            r#"Playlist(Follow(Words { playlist: ["road"] }))"#
+        );
+        assert_eq!(
+            key("playlist delete road"),
+            r#"Playlist(Delete(Words { playlist: ["road"] }))"#
+        );
+    }
+
+    #[test]
+    fn without_a_word_it_lists() {
+        assert_eq!(key("playlist"), key("playlist list"));
     }
 }

@@ -1,5 +1,6 @@
 //! `jam podcast`. Subscriptions and their URLs stay on this machine; the cluster gets audio, titles, notes and chapters.
 
+pub(super) mod args;
 mod backup;
 mod books;
 mod elsewhere;
@@ -16,48 +17,77 @@ mod transfer;
 use futures_util::FutureExt;
 use serde_json::{Value, json};
 
+use self::args::{PodcastArgs, PodcastVerb};
 pub(super) use self::backup::Subscriptions;
 pub(super) use self::feeds::keep_refreshing;
 pub(super) use self::search::Episodes;
 use self::service::Service;
 pub(super) use self::store::Store;
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
-use crate::options::{Options, PodcastArgs, PodcastVerb};
+use crate::join::JobKind;
+use crate::options::Options;
 
-pub(super) async fn run(options: &Options, args: PodcastArgs) -> Result<(), Failure> {
-    let verb = args.verb.unwrap_or(PodcastVerb::List { limit: None });
-    let open = || Service::open(options, options.output(), args.allow_host.clone()).boxed_local();
-    match verb {
-        PodcastVerb::Export => {
-            show::opml(options)?;
-            elsewhere::after_export(options).await;
-            Ok(())
+impl Run for PodcastArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        let verb = self.verb.unwrap_or(PodcastVerb::List { limit: None });
+        let open =
+            || Service::open(options, options.output(), self.allow_host.clone()).boxed_local();
+        match verb {
+            PodcastVerb::Export => {
+                show::opml(options)?;
+                elsewhere::after_export(options).await;
+                Ok(())
+            }
+            PodcastVerb::Subscribe { url, latest } => {
+                let wanted = feeds::named_by(&url)?;
+                feeds::subscribe(&mut open().await?, wanted, latest.count).await
+            }
+            PodcastVerb::Import { file, latest } => {
+                let wanted = feeds::listed_in(&file)?;
+                feeds::subscribe(&mut open().await?, wanted, latest.count).await
+            }
+            PodcastVerb::Refresh { show, latest } => {
+                feeds::refresh(&mut open().await?, &show.join(" "), latest.count).await
+            }
+            PodcastVerb::Add { paths, title } => {
+                books::add(&mut open().await?, &paths, title).await
+            }
+            PodcastVerb::List { limit } => show::shows(&mut open().await?, limit).await,
+            PodcastVerb::Episodes { show, limit } => {
+                show::episodes(&mut open().await?, &show.join(" "), limit).await
+            }
+            PodcastVerb::Show { episode } => {
+                show::notes(&mut open().await?, &episode.join(" ")).await
+            }
+            PodcastVerb::Play(args) => play::play(&mut open().await?, &args).await,
+            PodcastVerb::Chapter { chapter } => {
+                play::chapter(&mut open().await?, &chapter.join(" ")).await
+            }
+            PodcastVerb::Mark { state, episode } => {
+                play::mark(&mut open().await?, &episode.join(" "), &state).await
+            }
+            PodcastVerb::Remove { name } => {
+                feeds::remove(&mut open().await?, &name.join(" ")).await
+            }
         }
-        PodcastVerb::Subscribe { url, latest } => {
-            let wanted = feeds::named_by(&url)?;
-            feeds::subscribe(&mut open().await?, wanted, latest.count).await
+    }
+
+    fn changes_something(&self) -> bool {
+        use PodcastVerb::{Chapter, Episodes, Export, List, Show};
+        match &self.verb {
+            None | Some(Export | List { .. } | Episodes { .. } | Show { .. }) => false,
+            Some(Chapter { chapter }) => !chapter.is_empty(),
+            Some(_) => true,
         }
-        PodcastVerb::Import { file, latest } => {
-            let wanted = feeds::listed_in(&file)?;
-            feeds::subscribe(&mut open().await?, wanted, latest.count).await
-        }
-        PodcastVerb::Refresh { show, latest } => {
-            feeds::refresh(&mut open().await?, &show.join(" "), latest.count).await
-        }
-        PodcastVerb::Add { paths, title } => books::add(&mut open().await?, &paths, title).await,
-        PodcastVerb::List { limit } => show::shows(&mut open().await?, limit).await,
-        PodcastVerb::Episodes { show, limit } => {
-            show::episodes(&mut open().await?, &show.join(" "), limit).await
-        }
-        PodcastVerb::Show { episode } => show::notes(&mut open().await?, &episode.join(" ")).await,
-        PodcastVerb::Play(args) => play::play(&mut open().await?, &args).await,
-        PodcastVerb::Chapter { chapter } => {
-            play::chapter(&mut open().await?, &chapter.join(" ")).await
-        }
-        PodcastVerb::Mark { state, episode } => {
-            play::mark(&mut open().await?, &episode.join(" "), &state).await
-        }
-        PodcastVerb::Remove { name } => feeds::remove(&mut open().await?, &name.join(" ")).await,
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        let reads_stdin =
+            matches!(&self.verb, Some(PodcastVerb::Subscribe { url, .. }) if url == "-");
+        (!reads_stdin).then_some(JobKind::Other)
     }
 }
 

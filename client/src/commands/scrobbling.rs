@@ -3,6 +3,7 @@
 use std::io::{IsTerminal, Read, stdin};
 use std::time::Duration;
 
+use clap::{Args, Subcommand};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::scrobbling_client::ScrobblingClient;
 use jam_proto::wire::v1::{self as wire, AddScrobblerRequest, Scrobbler, ScrobblerList};
@@ -11,9 +12,10 @@ use tokio::time::{Instant, sleep};
 
 use crate::common::once;
 use crate::common::prompt::confirm;
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
-use crate::options::{Options, ScrobbleVerb};
+use crate::options::Options;
 use crate::print::{dates, text};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
@@ -23,16 +25,72 @@ const SECRET_BYTES_MAX: u64 = 2_000;
 const HISTORY_OFF: &str =
     "your history is off, so nothing new is sent; `jam privacy history on` turns it on";
 
-pub(super) async fn run(options: &Options, verb: Option<ScrobbleVerb>) -> Result<(), Failure> {
-    match verb {
-        None | Some(ScrobbleVerb::List) => show(options).await,
-        Some(ScrobbleVerb::Connect { service, address }) => {
-            connect(options, service, address).await
+/// Send your plays to ListenBrainz or Last.fm
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  jam scrobble connect listenbrainz\n  jam scrobble")]
+pub(crate) struct ScrobbleArgs {
+    #[command(subcommand)]
+    pub verb: Option<ScrobbleVerb>,
+}
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum ScrobbleVerb {
+    /// Send your plays to a service from now on, or give it a new token
+    #[command(
+        after_help = "Examples:\n  jam scrobble connect listenbrainz\n  jam scrobble connect listenbrainz https://maloja.example.org/apis/listenbrainz < token.txt\n  jam scrobble connect lastfm\n\nFor ListenBrainz it asks for the user token from https://listenbrainz.org/settings/.\nFor Last.fm it prints a link, and waits until you have allowed access there."
+    )]
+    Connect {
+        /// The service, or the API that your server has
+        #[arg(value_parser = ["listenbrainz", "lastfm"])]
+        service: String,
+        /// The address of another server with the API of ListenBrainz
+        #[arg(value_name = "URL")]
+        address: Option<String>,
+    },
+    /// Show your services, how many plays each has got, and any problem
+    #[command(after_help = "Example:\n  jam scrobble list")]
+    List,
+    /// Stop sending to a service, and delete its token and the plays that wait for it
+    #[command(
+        visible_alias = "remove",
+        after_help = "Example:\n  jam scrobble disconnect listenbrainz"
+    )]
+    Disconnect {
+        /// Its name or address, as `jam scrobble` shows them
+        name: String,
+    },
+    /// Let people connect Last.fm, with an API account of yours (for operators)
+    #[command(
+        after_help = "Examples:\n  jam scrobble lastfm-key 0123456789abcdef0123456789abcdef\n  jam scrobble lastfm-key none\n\nCreate the account at https://www.last.fm/api/account/create. The command asks for its shared secret."
+    )]
+    LastfmKey {
+        /// The API key, or `none` to remove it
+        #[arg(value_name = "KEY")]
+        api_key: String,
+        /// The address of another server with the API of Last.fm
+        #[arg(value_name = "URL")]
+        address: Option<String>,
+    },
+}
+
+impl Run for ScrobbleArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        match self.verb {
+            None | Some(ScrobbleVerb::List) => show(options).await,
+            Some(ScrobbleVerb::Connect { service, address }) => {
+                connect(options, service, address).await
+            }
+            Some(ScrobbleVerb::Disconnect { name }) => disconnect(options, &name).await,
+            Some(ScrobbleVerb::LastfmKey { api_key, address }) => {
+                set_lastfm_key(options, api_key, address.unwrap_or_default()).await
+            }
         }
-        Some(ScrobbleVerb::Disconnect { name }) => disconnect(options, &name).await,
-        Some(ScrobbleVerb::LastfmKey { api_key, address }) => {
-            set_lastfm_key(options, api_key, address.unwrap_or_default()).await
-        }
+    }
+
+    fn changes_something(&self) -> bool {
+        !matches!(self.verb, None | Some(ScrobbleVerb::List))
     }
 }
 

@@ -6,138 +6,114 @@ use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use clap::{Args, Subcommand};
 use jam_fetch::Url;
 use jam_files::location::is_web_address;
 use jam_proto::error_code::ErrorCode;
-use jam_proto::live;
 use jam_proto::wire::v1 as wire;
-use jam_proto::wire::v1::live_client::LiveClient;
 use jam_proto::wire::v1::stations_client::StationsClient;
 use serde_json::json;
 
 use crate::common::once;
+use crate::common::run::{Context, Run};
+use crate::common::stations::{best, is_named, label, matching, play, unknown};
 use crate::error::{Failure, malformed};
+use crate::join::JobKind;
 use crate::net::connection::ClusterConnection;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{Options, StationArgs, StationVerb};
 use crate::print::output::Output;
 use crate::print::text;
 
 /// In base64, so much fits into one request.
 const FILE_BYTES_MAX: usize = 45 << 10;
-/// Of the stations that match ambiguous words.
-const CHOICES_MAX: usize = 5;
 
-pub(super) async fn run(
-    options: &Options,
-    args: StationArgs,
-    output: Output,
-) -> Result<(), Failure> {
-    match args.verb.unwrap_or(StationVerb::List { words: Vec::new() }) {
-        StationVerb::List { words } => show(options, &words.join(" "), output).await,
-        StationVerb::Add { source, name } if is_web_address(&source) => {
-            save(options, source, name.unwrap_or_default(), output).await
-        }
-        StationVerb::Add { source, name: None } => import(options, Path::new(&source), output).await,
-        StationVerb::Add { .. } => Err(Failure::Usage(
-            "a name needs an address that starts with http:// or https://; for a file, use `jam station rename` afterwards"
-                .to_owned(),
-        )),
-        StationVerb::Play { words } => {
-            let mut target = Target::find_to_play(options).await?;
-            let station = best(options, &mut target.cluster, &words.join(" ")).await?;
-            play(options, &mut target, &station, output).await
-        }
-        StationVerb::Rename { station, name } => rename(options, &station, name, output).await,
-        StationVerb::Remove { words } => remove(options, &words.join(" "), output).await,
-    }
+/// Save internet radio stations, and play them in a room
+#[derive(Args, Debug)]
+#[command(
+    alias = "stations",
+    after_help = "Examples:\n  jam station add https://radio.example/jazz.mp3\n  jam station add stations.pls\n  jam station play jazz"
+)]
+pub(crate) struct StationArgs {
+    #[command(subcommand)]
+    pub verb: Option<StationVerb>,
 }
 
-pub(super) fn is_id(word: &str) -> bool {
-    word.strip_prefix("station-").is_some_and(|number| number.parse::<u64>().is_ok())
+#[derive(Subcommand, Debug)]
+pub(crate) enum StationVerb {
+    /// List your stations
+    #[command(after_help = "Examples:\n  jam station list\n  jam station list jazz")]
+    List {
+        /// Only those with these words in their name
+        words: Vec<String>,
+    },
+    /// Save a station by its address, or those of an M3U or PLS file
+    #[command(
+        after_help = "Examples:\n  jam station add https://radio.example/jazz.mp3 \"Night Jazz\"\n  jam station add stations.m3u"
+    )]
+    Add {
+        /// The address of a stream or of its playlist, or a file on this machine
+        #[arg(value_name = "URL|FILE", value_hint = clap::ValueHint::AnyPath)]
+        source: String,
+        /// What to call the station of a URL [default: what it calls itself]
+        name: Option<String>,
+    },
+    /// Play a station in the room, in place of its queue; `jam skip` ends it
+    #[command(after_help = "Example:\n  jam station play night jazz")]
+    Play {
+        /// Its id, or words of its name
+        #[arg(required = true)]
+        words: Vec<String>,
+    },
+    /// Give a station another name
+    #[command(after_help = "Example:\n  jam station rename station-3 \"Late Jazz\"")]
+    Rename {
+        /// Its id, or its whole name
+        station: String,
+        /// Its new name
+        name: String,
+    },
+    /// Remove a station; a room that is playing it goes on
+    #[command(after_help = "Example:\n  jam station remove late jazz")]
+    Remove {
+        /// Its id, or its whole name
+        #[arg(required = true, value_name = "STATION")]
+        words: Vec<String>,
+    },
 }
 
-/// Whether `words` are its id or its whole name.
-pub(super) fn is_named(station: &wire::Station, words: &str) -> bool {
-    station.id == words || station.name.to_lowercase() == words.trim().to_lowercase()
-}
+impl Run for StationArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
 
-/// The best match first, or without words all by name.
-pub(super) async fn matching(
-    options: &Options,
-    cluster: &mut ClusterConnection,
-    words: &str,
-) -> Result<Vec<wire::Station>, Failure> {
-    let asked = wire::ListStationsRequest { words: words.to_owned(), user: options.user()? };
-    let asking = cluster.ask("your stations", async |node, _| {
-        node.service(StationsClient::new).list(asked.clone()).await
-    });
-    Ok(asking.await?.stations)
-}
-
-/// The station with this id or name, or else the only match.
-pub(super) async fn best(
-    options: &Options,
-    cluster: &mut ClusterConnection,
-    words: &str,
-) -> Result<wire::Station, Failure> {
-    let mut found = matching(options, cluster, "").await?;
-    found.retain(|station| is_named(station, words));
-    if found.is_empty() && !is_id(words) && !words.trim().is_empty() {
-        found = matching(options, cluster, words).await?;
-    }
-    choose(&found, words).cloned()
-}
-
-/// The one of `found` that `words` name, or else the only one. A station replaces what a room hears, so this takes no guess.
-pub(super) fn choose<'a>(
-    found: &'a [wire::Station],
-    words: &str,
-) -> Result<&'a wire::Station, Failure> {
-    let mut meant = Vec::from_iter(found.iter().filter(|station| is_named(station, words)));
-    if meant.is_empty() {
-        meant.extend(found);
-    }
-    match meant[..] {
-        [] => Err(unknown(words)),
-        [only] => Ok(only),
-        _ => {
-            let choices =
-                Vec::from_iter(meant.iter().copied().take(CHOICES_MAX).map(label)).join(", ");
-            let count = meant.len();
-            Err(Failure::Usage(format!(
-                "{count} stations match; give a whole name or an id, such as {choices}"
-            )))
+        match self.verb.unwrap_or(StationVerb::List { words: Vec::new() }) {
+            StationVerb::List { words } => show(options, &words.join(" "), output).await,
+            StationVerb::Add { source, name } if is_web_address(&source) => {
+                save(options, source, name.unwrap_or_default(), output).await
+            }
+            StationVerb::Add { source, name: None } => import(options, Path::new(&source), output).await,
+            StationVerb::Add { .. } => Err(Failure::Usage(
+                "a name needs an address that starts with http:// or https://; for a file, use `jam station rename` afterwards"
+                    .to_owned(),
+            )),
+            StationVerb::Play { words } => {
+                let mut target = Target::find_to_play(options).await?;
+                let station = best(options, &mut target.cluster, &words.join(" ")).await?;
+                play(options, &mut target, &station, output).await
+            }
+            StationVerb::Rename { station, name } => rename(options, &station, name, output).await,
+            StationVerb::Remove { words } => remove(options, &words.join(" "), output).await,
         }
     }
-}
 
-pub(super) async fn play(
-    options: &Options,
-    target: &mut Target,
-    station: &wire::Station,
-    output: Output,
-) -> Result<(), Failure> {
-    let asked = wire::StartLiveRequest {
-        room: target.room.to_string(),
-        kind: live::Kind::Station.as_str().to_owned(),
-        name: station.name.clone(),
-        url: station.url.clone(),
-        user: options.user()?,
-        ..Default::default()
-    };
-    let cluster = &mut target.cluster;
-    let starting = once::change(options, cluster, "the station", &asked, async |node, request| {
-        let asked = wire::StartLiveRequest { request, ..asked.clone() };
-        node.service(LiveClient::new).start(asked).await
-    });
-    let stream = starting.await?.stream;
-    output.show(
-        || json!({"id": station.id, "name": station.name, "stream": stream}),
-        || format!("tuning in to {}", text::clean(&station.name)),
-    );
-    output.remark("`jam skip` returns to the queue");
-    Ok(())
+    fn changes_something(&self) -> bool {
+        !matches!(self.verb, None | Some(StationVerb::List { .. }))
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
 }
 
 async fn show(options: &Options, words: &str, output: Output) -> Result<(), Failure> {
@@ -273,15 +249,6 @@ async fn exactly(
     found.pop().ok_or_else(|| unknown(words))
 }
 
-fn unknown(words: &str) -> Failure {
-    let why = format!("you have no station '{}'; `jam station` lists yours", text::clean(words));
-    Failure::refused(ErrorCode::ItemUnknown, why)
-}
-
-fn label(station: &wire::Station) -> String {
-    text::clean(&format!("{} ({})", station.name, station.id))
-}
-
 /// Other people may see the screen. `--json` has the whole address.
 fn without_password(url: &str) -> String {
     let Ok(mut url) = Url::parse(url) else { return String::new() };
@@ -295,15 +262,6 @@ fn without_password(url: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_a_whole_name_chooses_among_several_stations() {
-        let found = ["Jazz Two", "Jazz"]
-            .map(|name| wire::Station { name: name.into(), ..Default::default() });
-        assert_eq!(choose(&found, "jazz").ok(), Some(&found[1]));
-        assert_eq!(choose(&found[..1], "jaz").ok(), Some(&found[0]));
-        assert!(choose(&found, "jaz").is_err());
-    }
 
     #[test]
     fn a_list_shows_no_password() {

@@ -1,16 +1,19 @@
-//! Commands that change a room by one edit. They look at the room first, so that they can name the current
-//! song: if the room has moved on by the time that they take effect, nothing happens and the user hears why.
+//! Changes a room by one edit. It looks at the room first, so that it can name the current song: if
+//! the room has moved on by the time that the edit takes effect, nothing happens and the user hears
+//! why.
+//!
+//! The controls that both keys and commands send are here too.
 
 mod current;
-mod order;
-mod rules;
+pub(crate) mod keys;
+mod vote;
 
 use std::time::Duration;
 
-use jam_proto::command::{Command, Rejection};
+use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
-use jam_proto::ids::{EntryId, Revision, RoomCode, check_room_name};
+use jam_proto::ids::{EntryId, Revision, RoomCode};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1::OrderPage;
 use serde_json::{Value, json};
@@ -24,7 +27,7 @@ use crate::join::Seen;
 use crate::listener::reaction::{live_meant_by_skip, meant_by_skip};
 use crate::net::session::{Session, Settled};
 use crate::options::target::Target;
-use crate::options::{MoveArgs, Options, SeekTo};
+use crate::options::{Options, SeekTo};
 use crate::print::output::Output;
 use crate::print::text;
 
@@ -35,9 +38,9 @@ const COPY_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Who edits which room, and where the result goes.
 pub(crate) struct Editor<'a> {
-    options: &'a Options,
-    target: Target,
-    output: Output,
+    pub options: &'a Options,
+    pub target: Target,
+    pub output: Output,
     /// The room for the next edit, if it need not be asked for.
     seen: Option<View>,
     /// The revision that a room must have to show all edits that were made here. `None`: the last edit failed, so that is not known.
@@ -45,15 +48,15 @@ pub(crate) struct Editor<'a> {
 }
 
 /// What to send, and what to say once it is done.
-struct Edit {
-    command: Command,
-    done: String,
+pub(crate) struct Edit {
+    pub command: Command,
+    pub done: String,
     /// What to say if it is refused with this code. Rooms know songs by their numbers, people by their names.
     refused: Option<(ErrorCode, String)>,
 }
 
 impl Edit {
-    fn new(command: Command, done: impl Into<String>) -> Result<Self, Failure> {
+    pub(crate) fn new(command: Command, done: impl Into<String>) -> Result<Self, Failure> {
         Ok(Self { command, done: done.into(), refused: None })
     }
 }
@@ -196,6 +199,13 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
+    /// Why `jam back` is refused in a room with a list, where later songs of the list may well have been played.
+    async fn at_start_of_list(&mut self) -> Option<Failure> {
+        let title = text::clean(&self.order().await?.list?.title);
+        let message = format!("{title} starts here, and there is no earlier song to go back to");
+        Some(Failure::refused(ErrorCode::NoHistory, message))
+    }
+
     /// Waits a moment while the next song is being copied, so that a command after this one finds it current.
     pub(crate) async fn wait_for_copy(&mut self) {
         let copied = async {
@@ -207,59 +217,6 @@ impl<'a> Editor<'a> {
         };
         // The edit is done, however long that takes.
         let _ = timeout(COPY_TIMEOUT, copied).await;
-    }
-
-    /// `jam move`
-    pub(crate) async fn shift(&mut self, args: &MoveArgs) -> Result<(), Failure> {
-        let (before, after) = (args.before.map(EntryId), args.after.map(EntryId));
-        let intent = format!("move {} {before:?} {after:?}", args.entry);
-        let shift = |view: &View| {
-            let id = EntryId(args.entry);
-            let named = |id: EntryId| song_of(id, view.room.entry(id));
-            let (before, place) = match (before, after) {
-                (Some(before), _) => (Some(before), format!("before {}", named(before))),
-                (_, Some(after)) => (follower(view, after, id)?, format!("after {}", named(after))),
-                (None, None) => (None, "to the end".to_owned()),
-            };
-            let is_there = follower(view, id, id).is_ok_and(|next| next == before);
-            let done = match is_there || before == Some(id) {
-                true => format!("{} is there already", named(id)),
-                false => format!("moved {} {place}", named(id)),
-            };
-            Edit::new(Command::Move { entry: id, before }, done)
-        };
-        self.edit(&intent, "moved", shift).await
-    }
-
-    /// `jam clear`
-    pub(crate) async fn clear(&mut self) -> Result<(), Failure> {
-        let order = self.order().await;
-        let clear = |view: &View| {
-            let current = view.room.at(view.settled()).entry.map(|entry| entry.id);
-            let queue = view.room.queue_at(view.settled());
-            let count = queue.iter().filter(|entry| Some(entry.id) != current).count();
-            let done = match order.as_ref().map_or(count, read::total) {
-                0 => "no songs are waiting in the queue".to_owned(),
-                count => format!("removed {} from the queue", text::count(count, "song")),
-            };
-            Edit::new(Command::Clear, done)
-        };
-        self.edit("clear", "cleared the queue", clear).await?;
-        if self.order().await.is_some_and(|order| order.can_undo_clear) {
-            self.output.remark("`jam clear --undo` restores the queue");
-        }
-        Ok(())
-    }
-
-    /// `jam rename`
-    pub(crate) async fn rename(&mut self, name: String) -> Result<(), Failure> {
-        check_room_name(&name)?;
-        let (intent, done) = (format!("rename {name}"), format!("the room is now {name}"));
-        let rename = |_: &View| Edit::new(Command::Rename { name: name.clone() }, done.clone());
-        let (settled, done) = self.settle(&intent, &done, rename).await?;
-        self.target.used(Some(&name));
-        self.show(&settled, done);
-        Ok(())
     }
 
     /// Sends a command without a look at the room.
@@ -279,7 +236,7 @@ impl<'a> Editor<'a> {
 
     /// Sends the edit that `to_edit` makes of the room as it is now. An earlier run of the same command line may have sent it
     /// already: that one was about the song of its moment, and `earlier` says what it did.
-    async fn edit(
+    pub(crate) async fn edit(
         &mut self,
         intent: &str,
         earlier: &str,
@@ -290,7 +247,7 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
-    async fn settle(
+    pub(crate) async fn settle(
         &mut self,
         intent: &str,
         earlier: &str,
@@ -311,7 +268,7 @@ impl<'a> Editor<'a> {
             let submitted = session.submit(cluster, STEP, room, command.to_wire()).await;
             let settled = submitted.map_err(|failure| match refused {
                 Some((code, message)) if code == failure.code() => Failure::refused(code, message),
-                _ => rules::with_advice(failure, &view, &command),
+                _ => with_advice(failure, &view, &command),
             })?;
             Ok((settled, done))
         };
@@ -321,7 +278,7 @@ impl<'a> Editor<'a> {
     }
 
     /// The queue may be only the beginning of what the room will play.
-    async fn order(&mut self) -> Option<OrderPage> {
+    pub(crate) async fn order(&mut self) -> Option<OrderPage> {
         read::for_message(self.options, &mut self.target, self.output).await
     }
 
@@ -330,7 +287,7 @@ impl<'a> Editor<'a> {
         show::awaited(&self.order().await?)
     }
 
-    fn show(&self, settled: &Settled, done: String) {
+    pub(crate) fn show(&self, settled: &Settled, done: String) {
         self.output.show(|| edit_json(&self.target.room, settled), || done);
     }
 }
@@ -343,14 +300,6 @@ pub(crate) fn edit_json(room: &RoomCode, settled: &Settled) -> Value {
         "effective_at_ns": SharedTime(settled.reply.effective_at).as_nanos(),
         "repeated": settled.earlier,
     })
-}
-
-/// What comes after `entry` in the queue if `moved` is taken out of it; `None`: nothing.
-fn follower(view: &View, entry: EntryId, moved: EntryId) -> Result<Option<EntryId>, Failure> {
-    let queue = view.room.queue_at(view.settled());
-    let mut rest = queue.iter().map(|entry| entry.id).skip_while(|id| *id != entry);
-    rest.next().ok_or(Rejection::EntryUnknown(entry))?;
-    Ok(rest.find(|id| *id != moved))
 }
 
 /// The session of a command line that is about a room.
@@ -378,6 +327,17 @@ pub(crate) fn song_of(id: EntryId, entry: Option<Entry>) -> String {
         Some(entry) => text::entry_song(&entry),
         None => format!("song {id}"),
     }
+}
+
+/// Adds to the refusal of a command who could send it.
+fn with_advice(failure: Failure, view: &View, command: &Command) -> Failure {
+    if failure.code() != ErrorCode::NotAllowed {
+        return failure;
+    }
+    let ask = text::whom_to_ask(&view.room, command, view.settled());
+    let vote =
+        if matches!(command, Command::Skip { .. }) { "; `jam vote` votes to skip" } else { "" };
+    Failure::refused(failure.code(), format!("{failure}{ask}{vote}"))
 }
 
 fn nothing_current(view: &View, what: &str) -> Failure {

@@ -16,6 +16,7 @@ use super::hosted::folders::MusicFolders;
 use crate::error::{Failure, malformed};
 use crate::net::connection::ClusterConnection;
 use crate::options::Options;
+use crate::options::target::Target;
 use crate::print::output::Output;
 use crate::print::text;
 use crate::songs::order::Plan;
@@ -158,4 +159,11 @@ async fn local_files(
         paths.extend(path.map(|path| (index, path.to_owned())));
     }
     Ok(paths)
+}
+
+/// The library's song at an exported address. On another cluster, the same id is another song.
+pub(crate) fn item_at(address: &Path, target: &Target) -> Option<ItemId> {
+    let (_, address) = address.to_str()?.split('?').next()?.split_once("://")?;
+    let (node, id) = address.split_once(SOUND)?;
+    ItemId::parse(id).filter(|_| target.cluster.addresses().iter().any(|it| it.to_string() == node))
 }

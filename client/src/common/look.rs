@@ -2,15 +2,27 @@
 
 use std::time::Duration;
 
+use clap::Args;
 use jam_proto::error_code::ErrorCode;
 use serde_json::{Value, json};
 
 use super::view::View;
 use crate::error::Failure;
-use crate::options::LookArgs;
+use crate::options::RoomArg;
 use crate::options::target::Target;
 use crate::print::output::Output;
 use crate::print::text;
+
+/// What all that look at a room take.
+#[derive(Args, Debug, Clone)]
+pub struct LookArgs {
+    /// Which room
+    #[command(flatten)]
+    pub room: RoomArg,
+    /// Read from one node without a quorum; the output says how stale it may be
+    #[arg(long)]
+    pub stale: bool,
+}
 
 impl View {
     /// The room that somebody asks about. They may not expect that it becomes the default, so they are told.

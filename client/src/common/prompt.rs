@@ -1,63 +1,9 @@
-//! What a person is asked for. A password never stands on the command line, where other users would see it.
+//! Questions to a person at a terminal.
 
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, stdin};
+use std::io::{self, stdin};
 
 use crate::error::Failure;
-use crate::options::{DeviceArgs, Options};
 use crate::surroundings::is_stdin_terminal;
-
-/// More than two passwords may have.
-const BYTES_MAX: u64 = 3000;
-
-/// Where passwords come from.
-pub(crate) enum Passwords {
-    /// With the host that they go to.
-    Terminal(String),
-    /// One on each line.
-    Lines(Box<dyn BufRead>),
-}
-
-impl Passwords {
-    pub fn open(options: &Options, device: &DeviceArgs) -> Result<Self, Failure> {
-        let source: Box<dyn Read> = match &device.password_file {
-            Some(path) => Box::new(File::open(path).map_err(|error| {
-                Failure::local(format!("can't read the password file {}", path.display()), error)
-            })?),
-            None if is_stdin_terminal() => {
-                return Ok(Self::Terminal(options.servers()?[0].host().to_owned()));
-            }
-            None => Box::new(stdin()),
-        };
-        Ok(Self::Lines(Box::new(BufReader::new(source.take(BYTES_MAX)))))
-    }
-
-    /// One that the person has. `what` begins with a capital letter.
-    pub fn read(&mut self, what: &str) -> Result<String, Failure> {
-        let read = match self {
-            Self::Terminal(host) => rpassword::prompt_password(format!("{what} for {host}: ")),
-            Self::Lines(source) => source.lines().next().unwrap_or(Ok(String::new())),
-        };
-        let read = read.map_err(|error| Failure::local("can't read the password", error))?;
-        // Editors on Windows begin a file with a byte order mark.
-        match read.trim_start_matches('\u{feff}') {
-            "" => Err(Failure::Usage(format!(
-                "the {} is missing; type it, or pass it by standard input or --password-file",
-                what.to_lowercase()
-            ))),
-            password => Ok(password.to_owned()),
-        }
-    }
-
-    /// One that the person chooses now. Who can't see it types it twice.
-    pub fn choose(&mut self) -> Result<String, Failure> {
-        let password = self.read("New password")?;
-        if matches!(self, Self::Terminal(_)) && self.read("Same password again")? != password {
-            return Err(Failure::Usage("the two passwords differ; nothing was changed".to_owned()));
-        }
-        Ok(password)
-    }
-}
 
 /// Asks a person at a terminal before what can't be undone.
 pub(crate) fn confirm(question: &str, is_sure: bool) -> Result<(), Failure> {

@@ -1,6 +1,5 @@
 //! What a room takes from the library: `jam add --item`, and its cursors.
 
-use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::playlists::LIKES;
@@ -10,13 +9,14 @@ use jam_proto::wire::v1::{
 };
 use serde_json::json;
 
+use super::add_items::AddItems;
 use super::catalog::Catalog;
 use super::once::{self, RequestId};
 use super::order;
 use super::preparation::PreparationBar;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{AddItems, Options};
 use crate::print::output::Output;
 use crate::print::{rows, text};
 
@@ -158,58 +158,6 @@ pub fn show_queued(reply: &QueueReply, output: Output) {
     let notes = text::clean(&notes.into_iter().flatten().collect::<Vec<_>>().join("; "));
     let rest = if notes.is_empty() { notes } else { format!("  ({notes})") };
     output.show(|| object, || format!("{entry:>4}  {}{rest}", rows::name(&song)));
-}
-
-/// `jam library stop`
-pub(crate) async fn stop(
-    options: &Options,
-    number: Option<u64>,
-    output: Output,
-) -> Result<(), Failure> {
-    let mut target = Target::find(options, None).await?;
-    let mut cursors = read(&mut target).await?.cursors;
-    cursors.retain(|cursor| number.is_none_or(|number| cursor.cursor == number));
-    match number {
-        _ if !cursors.is_empty() => {}
-        None => output.remark("nothing is being added to this room"),
-        Some(number) => {
-            let message = format!(
-                "nothing with the number {number} is being added; see `jam queue --verbose`"
-            );
-            return Err(Failure::refused(ErrorCode::ItemUnknown, message));
-        }
-    }
-    for cursor in cursors {
-        let request = ChangeRoomRequest { stop_cursor: cursor.cursor, ..Default::default() };
-        change(options, &mut target, request).await?;
-        output.show(|| json!(cursor), || format!("stopped adding {}", text::clean(&cursor.title)));
-    }
-    Ok(())
-}
-
-/// `jam radio stop`. It leaves a list and the requests alone.
-pub async fn stop_radio(
-    options: &Options,
-    target: &mut Target,
-    output: Output,
-) -> Result<(), Failure> {
-    let RoomLibrary { mut cursors, autoplay, .. } = read(target).await?;
-    // A radio is listed last. Only the order tells it from a playlist with such a title.
-    let may_run = order::read::head(options, target).await?.is_none_or(|it| !it.radio.is_empty());
-    let is_radio =
-        |it: &RoomCursor| it.background && it.id.is_empty() && it.title.ends_with(" radio");
-    match cursors.pop().filter(|cursor| may_run && is_radio(cursor)) {
-        Some(radio) => {
-            let request = ChangeRoomRequest { stop_cursor: radio.cursor, ..Default::default() };
-            change(options, target, request).await?;
-            output.show(|| json!(radio), || format!("stopped {}", text::clean(&radio.title)));
-        }
-        None => output.remark("no radio is playing in this room"),
-    }
-    if autoplay {
-        output.remark("autoplay still picks songs; `jam room autoplay off` ends that");
-    }
-    Ok(())
 }
 
 /// Below feature level 12, commands reach only the queued songs of a list.

@@ -1,5 +1,6 @@
 //! A room as a command has read it.
 
+use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::room::{Room, Sounding};
 use jam_proto::time::SharedTime;
@@ -59,6 +60,13 @@ impl View {
     /// The current song, for every command.
     pub fn current(&self) -> Sounding {
         self.room.current_at(self.now())
+    }
+
+    /// The current song, for a command that means what is heard. The song that waits for live sound is not that.
+    pub fn heard_song(&self) -> Result<Sounding, Failure> {
+        let Some(live) = self.room.current_live() else { return Ok(self.current()) };
+        let why = format!("{} is live sound, not a song; name a song", text::clean(&live.name));
+        Err(Failure::refused(ErrorCode::EntryUnknown, why))
     }
 }
 

@@ -14,8 +14,6 @@ use jam_proto::wire::v1::SubmitReply;
 use super::keys::RoomKey;
 use crate::error::Failure;
 use crate::listener::ListenerSnapshot;
-use crate::options::target::Target;
-use crate::options::{AnyVerb, Options};
 
 /// More keys than this are not waited for: somebody leans on the keyboard.
 const WAITING_MAX: usize = 8;
@@ -27,20 +25,6 @@ pub type Edit<'a> = Box<dyn Fn(Pressed) -> LocalBoxFuture<'a, Result<(), Failure
 pub type Submit<'a> = Box<dyn Fn(Command, Option<Seen>) -> Submitting<'a> + 'a>;
 
 pub type Submitting<'a> = LocalBoxFuture<'a, Result<SubmitReply, Failure>>;
-
-/// Does what a command line says.
-pub type Run = fn(&Options, AnyVerb) -> LocalBoxFuture<'_, Result<(), Failure>>;
-
-/// What a listener borrows from the commands of `jam`. They are handed in, since `jam join` is one of them.
-#[derive(Clone, Copy)]
-pub struct Commands {
-    /// For the keys of the live line.
-    pub keys: fn(&Options, Target) -> Edit<'_>,
-    /// For the edits of the full screen.
-    pub submit: fn(&Options, Target) -> Submit<'_>,
-    /// For its command line.
-    pub run: Run,
-}
 
 /// A key that was pressed.
 #[derive(Clone, Debug)]

@@ -10,8 +10,8 @@ use tokio::task::JoinHandle;
 
 use crate::audio::Channel;
 use crate::error::Failure;
-use crate::options::volume::VolumeSource;
-use crate::options::{Options, channel};
+use crate::options::Options;
+use crate::options::player_args::PlayerArgs;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Remembered {
@@ -26,26 +26,25 @@ pub(super) struct Remembered {
 /// Saves each change in the background, because a slow disk must not hold up the player.
 pub(super) struct DeviceMemory {
     latest: watch::Sender<Remembered>,
-    writer: Option<JoinHandle<()>>,
+    writer: JoinHandle<()>,
 }
 
 impl DeviceMemory {
-    /// For the device of this `name` among the user's players. `volume` is that of the command line.
-    pub fn open(options: &Options, name: &str, volume: u8) -> Result<Self, Failure> {
-        let channel = channel::chosen().unwrap_or_default();
-        let given = Remembered { volume, is_muted: false, is_silent: false, channel };
-        let source = VolumeSource::take();
-        if source == VolumeSource::Caller {
-            return Ok(Self { latest: watch::Sender::new(given), writer: None });
-        }
+    /// For the device of this `name` among the user's players.
+    pub fn open(options: &Options, name: &str, args: &PlayerArgs) -> Result<Self, Failure> {
+        let channel = args.choices.channel.unwrap_or_default();
+        let given = Remembered { volume: args.volume, is_muted: false, is_silent: false, channel };
+        let takes_volume = args.choices.take_volume();
+
         let file = format!("{:.16}.json", blake3::hash(name.as_bytes()).to_hex().as_str());
         let path = options.state_dir()?.join("devices").join(file);
         let saved =
             read(&path).unwrap_or(Remembered { volume: 100, channel: Channel::Stereo, ..given });
         let (latest, changes) = watch::channel(saved);
-        let memory = Self { latest, writer: Some(tokio::spawn(write_changes(path, changes))) };
-        let level = if source == VolumeSource::Flag { given } else { saved };
-        let channel = channel::chosen().unwrap_or(saved.channel);
+        let memory = Self { latest, writer: tokio::spawn(write_changes(path, changes)) };
+
+        let level = if takes_volume { given } else { saved };
+        let channel = args.choices.channel.unwrap_or(saved.channel);
         memory.note(Remembered { is_silent: saved.is_silent, channel, ..level });
         Ok(memory)
     }
@@ -61,9 +60,7 @@ impl DeviceMemory {
     /// Waits until the last change is saved.
     pub async fn close(self) {
         drop(self.latest);
-        if let Some(writer) = self.writer {
-            let _ = writer.await;
-        }
+        let _ = self.writer.await;
     }
 }
 

@@ -13,7 +13,7 @@ use super::sync::Sync;
 use super::{followed, pinned};
 use crate::error::Failure;
 use crate::listener::reaction::id_meant_by_skip;
-use crate::options::JoinArgs;
+use crate::options::player_args::PlayerArgs;
 use crate::print::output::Output;
 
 /// How often the line is drawn.
@@ -74,7 +74,7 @@ impl Face for Plain<'_> {
 
 impl<'a> Plain<'a> {
     /// `edit` does what keys ask of the room.
-    pub fn open(output: Output, args: &JoinArgs, edit: Edit<'a>) -> Self {
+    pub fn open(output: Output, args: &PlayerArgs, edit: Edit<'a>) -> Self {
         Self {
             controls: Controls::new(edit),
             screen: Screen::open(output, args.headless),

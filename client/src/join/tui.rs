@@ -10,7 +10,6 @@
 
 mod action;
 mod collection;
-mod command_line;
 mod cursor;
 mod desktop;
 mod details;
@@ -52,15 +51,17 @@ use self::keymap::Keymap;
 use self::model::{Effect, Model};
 use self::order::changes::{Outcome, Sender};
 use self::theme::{Depth, Theme};
-use super::controls::{Commands, Seen, Submit, Submitting};
+use super::commands::Commands;
+use super::controls::{Seen, Submit, Submitting};
 use super::keys;
 use super::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
 use super::screen::{self, Frame, Screen};
 use super::volume::Volume;
 use crate::error::Failure;
 use crate::net::news::News;
+use crate::options::player_args::PlayerArgs;
 use crate::options::target::Target;
-use crate::options::{JoinArgs, Options, ScreenTables};
+use crate::options::{Options, ScreenTables};
 use crate::print::output::Output;
 
 /// The least time between two frames. It leaves each key of a keyboard that repeats at 60 Hz a frame of its own.
@@ -77,7 +78,7 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    pub fn read(args: &JoinArgs) -> Result<Self, Failure> {
+    pub fn read(args: &PlayerArgs) -> Result<Self, Failure> {
         let tables = ScreenTables::read()?;
         let wrong = |why| Failure::Usage(format!("config.toml: {why}"));
         let depth = Depth::of(|name| std::env::var(name).unwrap_or_default());
@@ -168,7 +169,7 @@ impl<'a> Tui<'a> {
     /// Takes the terminal. Edits go over the connection of `target`.
     pub fn open(
         options: &'a Options,
-        args: &JoinArgs,
+        args: &PlayerArgs,
         settings: Settings,
         commands: Commands,
         target: Target,
@@ -180,10 +181,18 @@ impl<'a> Tui<'a> {
         let covers = options.cache_dir().ok().filter(|_| !args.no_media_keys);
         let Settings { keymap, theme } = settings;
         Self {
-            model: Model::new(user.clone(), keymap, theme, volume, folder, listener.look()),
+            model: Model::new(
+                user.clone(),
+                keymap,
+                theme,
+                volume,
+                folder,
+                listener.look(),
+                commands.line,
+            ),
             screen: Screen::open_full(output),
             output,
-            jobs: Jobs::new(options, &target.room, commands.run),
+            jobs: Jobs::new(options, &target.room),
             sender: Sender {
                 cluster: target.cluster.clone(),
                 room: target.room.to_string(),
@@ -295,7 +304,7 @@ impl<'a> Tui<'a> {
                 Effect::Quit => return ControlFlow::Break(()),
                 Effect::Suspend => self.screen.suspend().await,
                 Effect::Redraw => self.is_garbled = true,
-                Effect::Run(verb) => self.jobs.start(*verb),
+                Effect::Run(job) => self.jobs.start(job),
                 Effect::ReadFolder(folder) => self.fetches.folder(folder),
                 Effect::ListSongs(room) => {
                     self.fetches.songs(room, !self.model.library.songs.is_filled());

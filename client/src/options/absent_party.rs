@@ -77,8 +77,9 @@ mod tests {
     use jam_proto::wire::v1 as wire;
 
     use super::*;
+    use crate::cli::Cli;
     use crate::net::login::Reach;
-    use crate::options::{Cli, Servers};
+    use crate::options::Servers;
 
     fn options(state_dir: &Path) -> Options {
         let state_dir = state_dir.to_str().expect("UTF-8");

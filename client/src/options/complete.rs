@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use clap::FromArgMatches;
+use clap::{Args, Command, FromArgMatches};
 use clap_complete::engine::{ArgValueCompleter, CompletionCandidate};
 use jam_proto::ids::EntryId;
 
@@ -15,29 +15,38 @@ use super::{Options, config_file};
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// Looks up the queue of the default room: each song with its number.
-type LookUp = fn(&Options, Duration) -> Option<Vec<(EntryId, String)>>;
+pub(crate) type LookUp = fn(&Options, Duration) -> Option<Vec<(EntryId, String)>>;
 
-/// Set once, since the command line knows nothing of what commands do.
+/// Set once, since this layer knows nothing of the commands.
 static QUEUE: OnceLock<LookUp> = OnceLock::new();
 
+/// Set once, for the same reason.
+static PARSER: OnceLock<fn() -> Command> = OnceLock::new();
+
+/// Says how the line that is being completed is parsed.
+pub(crate) fn parse_by(parser: fn() -> Command) {
+    // A second one would be the same.
+    let _ = PARSER.set(parser);
+}
+
 /// Says how entries are looked up when a shell asks for them.
-pub fn complete_entries_by(queue: LookUp) {
+pub(crate) fn look_up_entries_by(queue: LookUp) {
     // A second one would be the same.
     let _ = QUEUE.set(queue);
 }
 
 /// Completes the room of a command.
-pub(super) fn rooms() -> ArgValueCompleter {
+pub(crate) fn rooms() -> ArgValueCompleter {
     ArgValueCompleter::new(known_rooms)
 }
 
 /// Completes an entry of the room that `--room` names, or of the default one.
-pub(super) fn entries() -> ArgValueCompleter {
+pub(crate) fn entries() -> ArgValueCompleter {
     ArgValueCompleter::new(queued)
 }
 
 /// Completes a word that may be either.
-pub(super) fn rooms_and_entries() -> ArgValueCompleter {
+pub(crate) fn rooms_and_entries() -> ArgValueCompleter {
     ArgValueCompleter::new(|begun: &OsStr| {
         let mut words = known_rooms(begun);
         words.extend(queued(begun));
@@ -66,7 +75,9 @@ fn queued(begun: &OsStr) -> Vec<CompletionCandidate> {
 /// behind a `--`.
 fn options() -> Option<Options> {
     let typed = std::env::args_os().skip_while(|word| word != "--").skip(1);
-    let command = jam_cli::with_rules(config_file::apply(super::command()).ok()?);
+    let global_only = || Options::augment_args(Command::new("jam"));
+    let parser = PARSER.get().map_or_else(global_only, |parser| parser());
+    let command = jam_cli::with_rules(config_file::apply(parser).ok()?);
     // The line is not whole yet.
     let matches = command.ignore_errors(true).try_get_matches_from(typed).ok()?;
     Options::from_arg_matches(&matches).ok()

@@ -9,6 +9,7 @@ use serde::Deserialize;
 use toml::{Table, Value};
 
 use crate::error::Failure;
+use crate::surroundings::is_simulated;
 
 /// The tables of the file, which are for the full screen of `jam join`. All else in it is a flag.
 #[derive(Debug, Default, Deserialize)]
@@ -53,14 +54,22 @@ impl ScreenTables {
 ///
 /// # Errors
 /// If it can't be read, or holds something that is no flag.
-pub(super) fn apply(command: Command) -> Result<Command, Failure> {
+pub(crate) fn apply(command: Command) -> Result<Command, Failure> {
     let Some((path, text)) = read()? else { return Ok(command) };
     with_defaults(command, &text, &path)
 }
 
 /// Whether the file has a value for this flag. [`apply`] reports a file that can't be used.
 pub(super) fn sets(flag: &str) -> bool {
-    let table = read().ok().flatten().and_then(|(_, text)| text.parse::<Table>().ok());
+    // A command that runs inside a test reads no file.
+    if is_simulated() {
+        return false;
+    }
+    read().ok().flatten().is_some_and(|(_, text)| has_key(&text, flag))
+}
+
+fn has_key(text: &str, flag: &str) -> bool {
+    let table = text.parse::<Table>().ok();
     table.is_some_and(|table| table.keys().any(|name| name.replace('_', "-") == flag))
 }
 
@@ -134,7 +143,7 @@ mod tests {
     use clap::{CommandFactory, FromArgMatches};
 
     use super::*;
-    use crate::options::{Cli, Verb};
+    use crate::cli::{Cli, Verb};
 
     fn read(text: &str, line: &[&str]) -> Result<Cli, String> {
         let command = with_defaults(Cli::command(), text, Path::new("config.toml"));
@@ -163,6 +172,13 @@ mod tests {
         assert!(why("user = []").contains("'user' must be a string"));
         assert!(why("user =").starts_with("config.toml: "));
         assert!(why("json = true\nuser = ann\n").starts_with("config.toml: line 2: "));
+    }
+
+    #[test]
+    fn a_value_that_equals_the_default_counts_as_set() {
+        assert!(has_key("cache_mb = 1024", "cache-mb"));
+        assert!(has_key("cache-mb = 1024", "cache-mb"));
+        assert!(!has_key("volume = 40", "cache-mb"));
     }
 
     #[test]

@@ -12,7 +12,7 @@ pub(crate) fn has_happened() -> bool {
 }
 
 /// The process's arguments, with `host` if that is implied.
-pub(super) fn command_line() -> impl Iterator<Item = OsString> {
+pub(crate) fn command_line() -> impl Iterator<Item = OsString> {
     let mut words =
         std::env::args_os().map(|word| if cfg!(windows) { unquoted(word) } else { word });
     words.next().into_iter().chain(has_happened().then(|| "host".into())).chain(words)

@@ -146,7 +146,7 @@ mod tests {
     use jam_proto::error_code::ErrorCode;
 
     use super::*;
-    use crate::options::Cli;
+    use crate::cli::Cli;
 
     /// Waits for a cluster that fails with these codes, and then answers.
     async fn wait(limit: Option<Duration>, codes: &[ErrorCode]) -> Result<(), ErrorCode> {

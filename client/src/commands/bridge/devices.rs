@@ -7,11 +7,12 @@ use jam_proto::wire::v1::{
 };
 use serde_json::{Value, json};
 
+use super::args::{BridgeDeviceVerb, BridgeVerb};
 use crate::common::view::View;
 use crate::error::Failure;
 use crate::listener::speaker::request_id;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{BridgeDeviceVerb, BridgeVerb, Options};
 use crate::print::output::Output;
 use crate::print::text;
 

@@ -1,5 +1,6 @@
 //! `jam cluster backup`, `backup check` and `restore`.
 
+pub(crate) mod args;
 pub(in crate::commands) mod attachments;
 pub(in crate::commands) mod choice;
 mod encrypted_file;
@@ -16,25 +17,25 @@ use jam_proto::wire::v1::NoteBackupRequest;
 use jam_world::system;
 use serde_json::{Value, json};
 
+use self::args::{BackupArgs, BackupPlace, BackupVerb};
 use self::encryption::{PublicKey, SecretKeys, is_encrypted};
 use super::download;
 use crate::error::Failure;
-use crate::options::{BackupArgs, BackupKeys, BackupPlace, BackupVerb, Options};
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::text::{self, count};
 
 pub(super) async fn run(
     options: &Options,
     args: BackupArgs,
-    keys: &BackupKeys,
     output: Output,
 ) -> Result<(), Failure> {
     match (args.verb, args.to) {
-        (Some(BackupVerb::Check { backup }), _) => {
-            check(&backup, &SecretKeys::read(keys.identity.as_deref())?, output).await
+        (Some(BackupVerb::Check { backup, identity }), _) => {
+            check(&backup, &SecretKeys::read(identity.as_deref())?, output).await
         }
         (None, Some(to)) => {
-            let key = PublicKey::parse(keys.encrypt_to.as_deref())?;
+            let key = PublicKey::parse(args.encrypt_to.as_deref())?;
             back_up(options, &to, args.songs, key.as_ref(), output).await
         }
         (None, None) => Err(Failure::Usage("give a destination for the backup".to_owned())),
@@ -131,10 +132,10 @@ fn expect_all(lacking: usize) -> Result<(), Failure> {
 pub(super) async fn restore(
     backup: &BackupPlace,
     data: &Path,
-    keys: &BackupKeys,
+    identity: Option<&Path>,
     output: Output,
 ) -> Result<(), Failure> {
-    let keys = SecretKeys::read(keys.identity.as_deref())?;
+    let keys = SecretKeys::read(identity)?;
     let choice = choice::choose(backup, &keys)?;
     choice.warnings.iter().for_each(|warning| output.warn(warning));
     show_restored(&unpack(&choice.place, data, &keys).await?, data, output);

@@ -1,5 +1,7 @@
 //! `jam cluster certs`: the CA of a private cluster, and the certificates of its nodes, as files in a folder.
 
+pub(crate) mod args;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Write};
@@ -11,8 +13,8 @@ use jam_proto::limits::PLACE_MAX;
 use jam_world::system;
 use serde_json::json;
 
+use self::args::CertsArgs;
 use crate::error::Failure;
-use crate::options::CertsArgs;
 use crate::print::dates::day;
 use crate::print::output::Output;
 
@@ -216,7 +218,7 @@ mod tests {
     use jam_certs::Pair;
 
     use super::*;
-    use crate::options::{Cli, ClusterVerb, Verb};
+    use crate::cli::{Cli, ClusterVerb, Verb};
 
     /// Runs the command on a folder; answers with what it refused.
     fn certs(folder: &Path, flags: &str) -> Result<(), String> {

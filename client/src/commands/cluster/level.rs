@@ -4,9 +4,9 @@ use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::{HoldLevelRequest, RaiseLevelRequest};
 use serde_json::json;
 
+use super::args::LevelVerb;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
-use crate::options::LevelVerb;
 use crate::print::output::Output;
 
 pub(super) async fn run(

@@ -122,7 +122,7 @@ async fn resolve(cluster: &mut ClusterConnection, machine: &str) -> Result<u64, 
     Err(Failure::refused(code, clean(&why)))
 }
 
-pub(super) async fn remove(
+async fn remove(
     cluster: &mut ClusterConnection,
     request: RemoveRequest,
     output: Output,

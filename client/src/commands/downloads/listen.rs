@@ -11,11 +11,13 @@ use tokio::time::{sleep, timeout};
 
 use super::{day, no_downloads, try_contact};
 use crate::error::Failure;
+use crate::join::{CommandLine, play_offline};
 use crate::offline::ledger::Ledger;
 use crate::offline::lists::{ListedSong, Lists};
 use crate::offline::source::Downloaded;
 use crate::offline::store::Store;
-use crate::options::{JoinArgs, Options};
+use crate::options::Options;
+use crate::options::player_args::PlayerArgs;
 use crate::print::text;
 
 const CONTACT_INTERVAL: Duration = Duration::from_secs(60);
@@ -24,14 +26,16 @@ const LAST_CONTACT_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(in crate::commands) async fn listen(
     options: &Options,
-    args: &JoinArgs,
+    word: Option<&str>,
+    args: &PlayerArgs,
     shuffle: bool,
+    line: CommandLine,
 ) -> Result<(), Failure> {
     let store = options.downloads()?.ok_or_else(no_downloads)?;
     let lists = Lists::read(&store)?;
     lists.songs().next().ok_or_else(no_downloads)?;
     expect_lease(options, &store).await?;
-    let (downloaded, word) = (Downloaded::new(store, &lists), args.room.word());
+    let downloaded = Downloaded::new(store, &lists);
     let chosen = choose(&lists, word).into_iter();
     let mut queue: Vec<_> = chosen.filter_map(|song| downloaded.track(song)).collect();
     if queue.is_empty() {
@@ -44,7 +48,7 @@ pub(in crate::commands) async fn listen(
         queue.shuffle(&mut rand::rng());
     }
     tokio::select! {
-        ended = crate::join::play_offline(options, args, downloaded, &queue) => ended?,
+        ended = play_offline(options, args, downloaded, &queue, line) => ended?,
         never = look_for_cluster(options) => match never {},
     }
     // Otherwise the next command that reaches a node reports them.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use clap::Args;
 use futures_util::FutureExt;
 use indicatif::{ProgressBar, ProgressStyle};
 use jam_proto::error_code::ErrorCode;
@@ -14,14 +15,18 @@ use serde_json::json;
 use super::{NONE, lock, renew, summary};
 use crate::commands::podcasts::Episodes;
 use crate::common::catalog::{Catalog, is_id};
+use crate::common::run::{Context, Run};
+use crate::common::values;
 use crate::error::Failure;
+use crate::join::JobKind;
 use crate::net::connection::ClusterConnection;
 use crate::offline::fetch::Fetch;
 use crate::offline::lists::{List, ListedSong, Lists};
 use crate::offline::store::Store;
-use crate::options::{DownloadArgs, Options};
+use crate::options::Options;
 use crate::print::output::{Capture, error_json};
 use crate::print::text;
+use crate::songs::quality::QualityLimit;
 
 const BAR: &str = "{prefix} {spinner} [{bar:16}] {decimal_bytes}/{decimal_total_bytes}";
 const NAME_COLUMNS: usize = 36;
@@ -39,7 +44,39 @@ struct Update<'a> {
     failed: usize,
 }
 
-pub(super) async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure> {
+/// Keep a playlist, an album, a podcast or your likes on this device
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam download likes\n  jam download road trip --quality normal --max-size 2GB\n  jam download          resume, and fetch what has changed\n\n`jam listen --offline` plays the downloads, and `jam downloads` lists and removes them."
+)]
+pub(crate) struct DownloadArgs {
+    /// Ids, words to search for, or `likes` [default: update all downloads]
+    #[arg(value_name = "ID")]
+    pub words: Vec<String>,
+    /// The best quality to keep [default: as before, or original for a new download]
+    #[arg(long, value_enum)]
+    pub quality: Option<QualityLimit>,
+    /// The size limit for all downloads together, which is remembered [default: 10GB]
+    #[arg(long, value_name = "SIZE", value_parser = values::size)]
+    pub max_size: Option<u64>,
+}
+
+impl Run for DownloadArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        download(options, &self).await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure> {
     let mut catalog = Catalog::new(options, options.find().await?, String::new())?;
     let mut ids = resolve(options, &mut catalog, &args.words).await?;
     let mut cluster = catalog.cluster;

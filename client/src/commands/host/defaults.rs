@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 use jam_backup::SEED;
 use jam_proto::error_code::ErrorCode;
 
+use super::args::HostArgs;
 use super::folder::{NODE, STATE, State, read_state, unusable};
 use super::swap::NEXT;
 use crate::error::Failure;
-use crate::options::{HostArgs, Options, home_folder, hosts};
+use crate::options::{Options, home_folder, hosts};
 
 pub(super) const FOUNDED: &str = hosts::FOUNDED;
 /// Each one beyond the first takes a recovery of somebody else's party.

@@ -14,10 +14,10 @@ use jam_world::{World, replace_secret, system};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::args::HostArgs;
 use super::copying_record::Record;
 pub(super) use crate::common::hosted::folders::STATE;
 use crate::error::Failure;
-use crate::options::HostArgs;
 
 pub(super) const BACKUPS: &str = "backups";
 /// How many daily backups stay.

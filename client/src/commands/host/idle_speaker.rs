@@ -5,7 +5,7 @@ use jam_proto::wire::v1 as wire;
 
 use super::account::DEVICE;
 use super::party::Party;
-use crate::commands::View;
+use crate::common::view::View;
 use crate::error::Failure;
 use crate::listener::speaker::request_id;
 use crate::net::connection::ClusterConnection;

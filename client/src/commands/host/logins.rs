@@ -10,11 +10,12 @@ use jam_world::World;
 use jam_world::system::sync_path;
 use tokio::time::sleep;
 
+use super::args::HostArgs;
 use super::folder::{Folder, unusable};
 use super::{prompt, quorum, swap};
 use crate::commands::people::invites;
 use crate::error::Failure;
-use crate::options::{HostArgs, Options};
+use crate::options::Options;
 use crate::print::dates;
 
 /// Holds a cluster's id and a time in seconds since 1970. The node has every change that was acknowledged before that time.

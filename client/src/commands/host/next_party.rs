@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use super::banner;
 use super::party::Party;
-use crate::commands::View;
+use crate::common::view::View;
 use crate::error::Failure;
 use crate::listener::speaker::request_id;
 use crate::net::connection::ClusterConnection;

@@ -14,11 +14,12 @@ use jam_proto::error_code::ErrorCode;
 use jam_world::{World, system};
 use tokio::time::{sleep, timeout};
 
+use super::args::HostArgs;
 use super::folder::{Folder, unusable};
 use super::sources::Sources;
 use crate::error::Failure;
 use crate::net::login::Saved;
-use crate::options::{HostArgs, Options, Servers, TlsArgs, hosts};
+use crate::options::{Options, Servers, TlsArgs, hosts};
 use crate::print::text;
 
 pub(super) const LOG: &str = "jamd.log";

@@ -5,9 +5,11 @@ use std::path::{Path, PathBuf};
 
 use jam_world::system;
 
+use super::args::HostArgs;
 use super::{folder, prompt, sources};
 use crate::error::Failure;
-use crate::options::{HostArgs, Options, double_click};
+use crate::options::Options;
+use crate::options::double_click;
 use crate::print::text;
 
 /// A script may run at a terminal with nobody to answer.

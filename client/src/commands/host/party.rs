@@ -15,14 +15,16 @@ use jam_proto::wire::v1::library_client::LibraryClient;
 use tokio::time::{Instant, sleep};
 
 use super::account::{self, OWN_INVITE_LIFETIME};
+use super::args::HostArgs;
 use super::folder::Folder;
+use crate::commands::cluster;
 use crate::commands::people::{calls, invites};
-use crate::commands::{View, cluster};
 use crate::common::edit::Editor;
+use crate::common::view::View;
 use crate::error::Failure;
 use crate::net::invite_link;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{HostArgs, Options};
 use crate::print::output::Output;
 
 const LINK_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);

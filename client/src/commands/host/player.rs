@@ -14,14 +14,16 @@ use jam_world::system;
 use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::args::HostArgs;
 use super::folder::Folder;
 use super::party::{Link, Party};
 use super::{banner, music, next_party, node, quorum, schedule, speakers, watch};
-use crate::commands::{for_join, podcasts};
+use crate::commands::podcasts;
 use crate::error::Failure;
 use crate::join::signals::EndSignals;
-use crate::join::{Identity, join_as};
-use crate::options::{HostArgs, JoinArgs, Options, RoomArg};
+use crate::join::{Commands, FirstRoom, Identity, join_as};
+use crate::options::Options;
+use crate::options::player_args::PlayerArgs;
 
 /// How long the player gets to close its device and restore the terminal.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -41,6 +43,7 @@ pub(super) struct Player<'a> {
     pub local: &'a Options,
     pub args: &'a HostArgs,
     pub folder: &'a Folder,
+    commands: Commands,
     /// From then on, this run does not replace a room or an account that is gone.
     has_opened: bool,
     has_started_music: bool,
@@ -53,10 +56,23 @@ pub(super) struct Player<'a> {
 }
 
 impl<'a> Player<'a> {
-    pub fn new(local: &'a Options, args: &'a HostArgs, folder: &'a Folder) -> Self {
-        let (has_opened, has_started_music, leave_at, reported) = Default::default();
-        let speaker = rand::random();
-        Self { local, args, folder, has_opened, has_started_music, leave_at, reported, speaker }
+    pub fn new(
+        local: &'a Options,
+        args: &'a HostArgs,
+        folder: &'a Folder,
+        commands: Commands,
+    ) -> Self {
+        Self {
+            local,
+            args,
+            folder,
+            commands,
+            has_opened: false,
+            has_started_music: false,
+            leave_at: None,
+            reported: None,
+            speaker: rand::random(),
+        }
     }
 
     /// Plays until a key, a signal or `--for` ends it. Only a wrong command line is an error.
@@ -98,7 +114,8 @@ impl<'a> Player<'a> {
         self.start_timer();
         let user = party.user.clone();
         let room = party.room.clone();
-        let mut playing = pin!(play(self.args, &user, room, self.speaker, self.leave_at));
+        let mut playing =
+            pin!(play(self.args, &user, room, self.speaker, self.leave_at, self.commands));
         let tell = async |text: String| banner::notice(&user, "podcasts", &text).await;
         tokio::select! {
             ended = &mut playing => ended,
@@ -220,10 +237,11 @@ async fn play(
     room: RoomCode,
     speaker: u64,
     leave_at: Option<Instant>,
+    commands: Commands,
 ) -> Result<(), Failure> {
+    let code = room.to_string();
     let listen = async |output: Option<String>, waits_for_output: bool| {
-        let args = JoinArgs {
-            room: RoomArg::named(room.to_string()),
+        let args = PlayerArgs {
             headless: args.headless,
             plain: true,
             theme: String::new(),
@@ -238,9 +256,11 @@ async fn play(
             trim_ms: None,
             trace: None,
             cache_mb: args.cache_mb,
+            choices: args.choices.clone(),
         };
         let identity = Identity::of_host(speaker, waits_for_output);
-        join_as(user, None, &args, identity, for_join(), user.output()).await
+        let room = FirstRoom::Named(Some(&code));
+        join_as(user, room, &args, identity, commands, user.output()).await
     };
     let failure = match listen(args.output.clone(), false).await {
         Err(failure) if failure.code() == ErrorCode::Audio => failure,

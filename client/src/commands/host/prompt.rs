@@ -10,10 +10,11 @@ use jam_world::system;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
+use super::args::OnQuit;
 use super::banner;
 use crate::error::Failure;
 use crate::join::keys;
-use crate::options::{OnQuit, Options};
+use crate::options::Options;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The player's thread reads keys for up to 250 ms after the player has ended.

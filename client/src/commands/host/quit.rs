@@ -7,15 +7,16 @@ use jam_proto::wire::v1::{LeaveClusterReply, LeaveClusterRequest, ShowFailoverRe
 use serde_json::json;
 use tokio::time::timeout;
 
+use super::args::{HostArgs, OnQuit};
 use super::folder::Folder;
 use super::last_backup::LastBackup;
 use super::{account, banner, friends, node, prompt, quorum};
-use crate::commands::View;
 use crate::common::edit::Editor;
+use crate::common::view::View;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{HostArgs, OnQuit, Options};
 use crate::print::output::Output;
 use crate::print::text;
 

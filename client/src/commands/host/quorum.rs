@@ -12,13 +12,14 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use self::split::SplitReporter;
+use super::args::HostArgs;
 use super::folder::Folder;
 use super::{banner, defaults, node, rejoin};
 use crate::commands::people::invites;
 use crate::error::Failure;
 use crate::join::pinned;
 use crate::net::connection::ClusterConnection;
-use crate::options::{HostArgs, Options, hosts};
+use crate::options::{Options, hosts};
 use crate::print::text;
 
 const FAST_POLL: Duration = Duration::from_millis(25);

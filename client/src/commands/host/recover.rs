@@ -10,6 +10,7 @@ use jam_world::system;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::args::HostArgs;
 use super::folder::{self, Folder};
 use super::logins::{self, Logins};
 use super::node::{self, Node};
@@ -17,7 +18,7 @@ use super::sources::Sources;
 use super::{banner, defaults, prompt, quorum, swap, takeover};
 use crate::commands::cluster::recover::last_state;
 use crate::error::Failure;
-use crate::options::{HostArgs, Options};
+use crate::options::Options;
 use crate::print::text;
 
 /// A node that has just started gets this long to find the others.

@@ -9,12 +9,13 @@ use serde::Deserialize;
 use serde_json::json;
 use tokio::time::sleep;
 
+use super::args::HostArgs;
 use super::folder::{Folder, NODE, SUBSONIC_PASSWORD, State, read_state};
 use super::node::Node;
 use super::sources::Sources;
 use super::{banner, defaults, swap};
 use crate::error::Failure;
-use crate::options::{HostArgs, Options};
+use crate::options::Options;
 use crate::print::text;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

@@ -12,14 +12,16 @@ use jam_proto::shard::Shard;
 use jam_world::system;
 use serde_json::json;
 
+use super::args::HostArgs;
 use super::folder::{BACKUPS, Folder, PASSWORD, SONGS, State, unusable};
 use super::{account, backups, banner, founder, party, prompt, second_folder, swap};
+use crate::commands::cluster::backup::args::BackupPlace;
 use crate::commands::cluster::backup::choice::{Choice, choose, warn_of_newer_in};
 use crate::commands::cluster::backup::encryption::SecretKeys;
 use crate::commands::cluster::backup::{self, attachments};
 use crate::commands::podcasts::Subscriptions;
 use crate::error::Failure;
-use crate::options::{BackupPlace, HostArgs, Options, hosts};
+use crate::options::{Options, hosts};
 use crate::print::text;
 
 pub(super) async fn run(

@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use jam_proto::error_code::ErrorCode;
 use jam_world::system;
 
+use super::args::HostArgs;
 use super::folder::{Folder, SUBSONIC_PASSWORD, Server, State};
 use super::subsonic;
 use crate::common::hosted::folders::MusicFolder;
 use crate::error::Failure;
-use crate::options::HostArgs;
 use crate::print::text;
 
 /// Of a generated name. With a number, it stays within the node's limit of 64.

@@ -11,7 +11,6 @@ use super::banner;
 use super::party::Party;
 use crate::commands::bridge;
 use crate::error::Failure;
-use crate::options::cache_size;
 use crate::options::target::Target;
 use crate::songs::disk::CacheLimit;
 
@@ -39,6 +38,6 @@ async fn serve(party: &Party<'_>) -> Result<(), Failure> {
     let listens_on = (!has_both_families).then_some(args.listen.ip());
     flags.bridge_address = flags.bridge_address.or(listens_on);
     let target = Target::new(user, user.find().await?, room.clone());
-    let cache = CacheLimit { mb: cache_size::chosen(args.cache_mb), is_beside_node: true };
+    let cache = CacheLimit { mb: args.choices.cache_mb, is_beside_node: true };
     bridge::serve(user, target, &flags, true, cache, pending()).await
 }

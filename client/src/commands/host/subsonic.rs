@@ -2,9 +2,9 @@
 
 use std::io::{self, BufRead, IsTerminal, Read, stdin};
 
+use super::args::HostArgs;
 use super::folder::{Folder, SUBSONIC_PASSWORD, Server};
 use crate::error::Failure;
-use crate::options::HostArgs;
 
 /// Holds a new password until the node has read it and accepted the command line.
 pub(super) const PENDING_PASSWORD: &str = "subsonic-password.new";

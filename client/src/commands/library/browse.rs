@@ -1,14 +1,138 @@
-//! `jam songs`, `albums`, `artists` and `genres`.
+//! `jam songs`, `albums`, `artists` and `genres`, which differ only in what they list.
 
+use clap::Args;
 use jam_proto::library::{Group, GroupKind};
 use jam_proto::wire::v1::{Arrangement, ListRequest, Listing};
 
 use crate::common::catalog::{Catalog, PAGE_ROWS};
 use crate::common::decade::Decade;
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
-use crate::options::{ListArgs, Options};
+use crate::join::JobKind;
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::rows;
+
+#[derive(Args, Debug)]
+pub(crate) struct ListArgs {
+    /// Only those with these words in their name, artist or album, or those of a decade such as 80s
+    pub words: Vec<String>,
+    /// Only those of this album: its id, or words
+    #[arg(long, value_name = "ID", conflicts_with_all = ["artist", "genre"])]
+    pub album: Option<String>,
+    /// Only those of this artist: an id, or words
+    #[arg(long, value_name = "ID", conflicts_with = "genre")]
+    pub artist: Option<String>,
+    /// Album artists or an artist's own albums (main), the others (guest), or both [default for artists: main, with --json all]
+    #[arg(long, value_parser = ["main", "guest", "all"])]
+    pub role: Option<String>,
+    /// Only those of this genre: its id, or words
+    #[arg(long, value_name = "ID")]
+    pub genre: Option<String>,
+    /// The order; `added` is newest first [default: name, but album order for the songs of an album, an artist or a genre]
+    #[arg(long, value_parser = ["name", "added", "year", "random"])]
+    pub order: Option<String>,
+    /// List at most this number [default: all]
+    #[arg(long, value_name = "N")]
+    pub limit: Option<u32>,
+    /// Skip this number
+    #[arg(long, value_name = "N", default_value = "0")]
+    pub offset: u32,
+}
+
+/// List the songs of the library
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam songs blue hour\n  jam songs --album homogenic\n  jam songs --order added --limit 20"
+)]
+pub(crate) struct SongsArgs {
+    #[command(flatten)]
+    list: ListArgs,
+}
+
+impl Run for SongsArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        list(&context.logged_in(), "song", self.list, context.output()).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+/// List the albums of the library
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam albums\n  jam albums 90s\n  jam albums --artist bjork --order year"
+)]
+pub(crate) struct AlbumsArgs {
+    #[command(flatten)]
+    list: ListArgs,
+}
+
+impl Run for AlbumsArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        list(&context.logged_in(), "album", self.list, context.output()).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+/// List the album artists of the library
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam artists\n  jam artists --genre jazz\n  jam artists --role all"
+)]
+pub(crate) struct ArtistsArgs {
+    #[command(flatten)]
+    list: ListArgs,
+}
+
+impl Run for ArtistsArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        list(&context.logged_in(), "artist", self.list, context.output()).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+/// List the genres of the library
+#[derive(Args, Debug)]
+#[command(after_help = "Example:\n  jam genres")]
+pub(crate) struct GenresArgs {
+    #[command(flatten)]
+    list: ListArgs,
+}
+
+impl Run for GenresArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        list(&context.logged_in(), "genre", self.list, context.output()).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
 
 /// `None`: there are no words.
 fn filter_of(words: &[String]) -> Option<Arrangement> {

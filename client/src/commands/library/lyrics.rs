@@ -1,24 +1,50 @@
 //! `jam lyrics`
 
+use clap::Args;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
 use jam_proto::wire::v1::lyrics_client::LyricsClient;
 use jam_proto::wire::v1::{LyricsRequest, Row};
 use serde_json::json;
 
-use crate::commands::View;
 use crate::common::catalog::Catalog;
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
 use crate::error::Failure;
+use crate::join::JobKind;
 use crate::options::Options;
 use crate::options::target::Target;
 use crate::print::output::Output;
 use crate::print::{lyrics, text};
 
-pub(super) async fn show(
-    options: &Options,
-    words: &[String],
-    output: Output,
-) -> Result<(), Failure> {
+/// Show the lyrics of a song
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam lyrics\n  jam lyrics blue monday\n\nOn the screen of `jam join`, the lyrics follow the music."
+)]
+pub(crate) struct LyricsArgs {
+    /// The song's id, or words [default: the room's current song]
+    #[arg(value_name = "ID")]
+    pub words: Vec<String>,
+}
+
+impl Run for LyricsArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+        Box::pin(show(options, &self.words, output)).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+async fn show(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
     let (mut catalog, song, position) = if words.is_empty() {
         let mut target = Target::find(options, None).await?;
         let sounding = View::of(&mut target).await?.heard_song()?;

@@ -2,6 +2,7 @@
 
 use std::io::{IsTerminal, stdout};
 
+use clap::Args;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::sources_client::SourcesClient;
@@ -16,9 +17,47 @@ use crate::common::once;
 use crate::common::prompt::confirm;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
-use crate::options::{Options, SourceArgs};
+use crate::options::Options;
 use crate::print::output::{Capture, Output};
 use crate::print::text;
+
+#[derive(Args, Debug)]
+pub(crate) struct SourceArgs {
+    /// Its name in `jam library status`
+    pub name: String,
+    /// Which of its songs are copied to the nodes
+    #[arg(long, value_name = "WHICH", value_parser = ["all", "on-demand"])]
+    pub copy: Option<String>,
+    /// Show it only to operators and these accounts
+    #[arg(long, value_name = "ACCOUNT,…", num_args = 0.., value_delimiter = ',', conflicts_with = "unrestrict")]
+    pub restrict: Option<Vec<String>>,
+    /// Show it to all accounts
+    #[arg(long)]
+    pub unrestrict: bool,
+    /// Lift the restrictions that its songs have kept from the sources that they were moved from
+    #[arg(long, conflicts_with = "forget")]
+    pub unrestrict_moved: bool,
+    /// Bring back the songs that `jam library remove` took out
+    #[arg(long)]
+    pub restore: bool,
+    /// Delete an offline source and the copies of its songs. Playlists and likes keep their entries
+    #[arg(long)]
+    pub forget: bool,
+    /// Forget it without asking
+    #[arg(long)]
+    pub yes: bool,
+}
+
+impl SourceArgs {
+    pub fn changes_something(&self) -> bool {
+        self.copy.is_some()
+            || self.restrict.is_some()
+            || self.unrestrict
+            || self.unrestrict_moved
+            || self.restore
+            || self.forget
+    }
+}
 
 pub(super) async fn remove(
     options: &Options,

@@ -1,5 +1,6 @@
 //! `jam region`
 
+use clap::Args;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::RegionRule;
 use jam_proto::wire::v1::regions_client::RegionsClient;
@@ -8,14 +9,48 @@ use serde_json::{Value, json};
 use super::status;
 use crate::common::catalog::{Catalog, is_id};
 use crate::common::once;
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
+use crate::join::JobKind;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{Options, RegionArgs};
 use crate::print::output::Output;
 use crate::print::text;
 
 /// The word that removes a rule.
 pub const NONE: &str = "none";
+
+/// Limit songs to regions, and give accounts and rooms a region
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam region                         list all rules\n  jam region source Music DE AT\n  jam region item song-12 US\n  jam region account ann DE\n  jam region room Party none         remove a rule"
+)]
+pub(crate) struct RegionArgs {
+    /// What the rule is for
+    #[arg(value_name = "TYPE", value_parser = ["source", "item", "account", "room"], requires_all = ["name", "regions"])]
+    pub kind: Option<String>,
+    /// Its name. An item is a song, an album or an artist: its id, or its exact name
+    pub name: Option<String>,
+    /// Such as DE or US-CA, or `none`. An account or a room has one
+    #[arg(value_name = "REGION", value_delimiter = ',', value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub regions: Vec<String>,
+}
+
+impl Run for RegionArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+        Box::pin(run(options, self, output)).await
+    }
+
+    fn changes_something(&self) -> bool {
+        self.kind.is_some()
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
 
 pub async fn run(options: &Options, args: RegionArgs, output: Output) -> Result<(), Failure> {
     let (kind, name, mut regions) =

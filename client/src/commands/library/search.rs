@@ -1,61 +1,91 @@
 //! `jam search`: the library, and the user's stations and episodes.
 
+use clap::Args;
 use futures_util::FutureExt;
 use jam_proto::wire::v1::{Listing, Row};
 
-use super::show_pages;
+use super::browse::show_pages;
 use crate::commands::podcasts::Episodes;
-use crate::commands::stations;
 use crate::common::catalog::Catalog;
+use crate::common::run::{Context, Run};
+use crate::common::stations;
 use crate::error::Failure;
-use crate::options::{Options, SearchArgs};
-use crate::print::output::Output;
+use crate::join::JobKind;
 use crate::print::rows;
 
-pub(crate) async fn search(
-    options: &Options,
-    args: &SearchArgs,
-    output: Output,
-) -> Result<(), Failure> {
-    let mut catalog = Catalog::open(options).await?;
-    let words = args.words.join(" ");
-    let kind = args.kind.as_deref().unwrap_or_default();
-    // Scripts get the further types only if they ask.
-    let types: (&str, &[&str]) = match (kind, output.is_json()) {
-        ("all", _) | ("", false) => ("", &["genre", "podcast"]),
-        _ => (kind, &[]),
-    };
-    let mut own = Vec::new();
-    if kind == "station" || !types.1.is_empty() {
-        match stations::matching(options, &mut catalog.cluster, &words).boxed_local().await {
-            Ok(found) => own.extend(found.into_iter().map(rows::of_station)),
-            Err(failure) if kind == "station" => return Err(failure),
-            // Older nodes have no stations.
-            Err(_) => {}
+/// Search the library, best match first
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam search blue monday\n  jam search bjork --type album --limit 5\n\nWords may come in any order, lack accents and have typos. The last one may be incomplete."
+)]
+pub(crate) struct SearchArgs {
+    /// Words of a title, an artist, an album or a composer, a genre, or a decade such as 80s
+    #[arg(required = true)]
+    pub words: Vec<String>,
+    /// Find only this type [default: all, but no genres, podcasts, episodes and stations with --json]
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist", "genre", "playlist", "podcast", "episode", "station", "all"])]
+    pub kind: Option<String>,
+    /// List at most this number of matches
+    #[arg(long, value_name = "N", default_value = "20")]
+    pub limit: u32,
+    /// Skip this number of matches
+    #[arg(long, value_name = "N", default_value = "0")]
+    pub offset: u32,
+}
+
+impl Run for SearchArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        let mut catalog = Catalog::open(options).await?;
+        let words = self.words.join(" ");
+        let kind = self.kind.as_deref().unwrap_or_default();
+        // Scripts get the further types only if they ask.
+        let types: (&str, &[&str]) = match (kind, output.is_json()) {
+            ("all", _) | ("", false) => ("", &["genre", "podcast"]),
+            _ => (kind, &[]),
+        };
+        let mut own = Vec::new();
+        if kind == "station" || !types.1.is_empty() {
+            match stations::matching(options, &mut catalog.cluster, &words).boxed_local().await {
+                Ok(found) => own.extend(found.into_iter().map(rows::of_station)),
+                Err(failure) if kind == "station" => return Err(failure),
+                // Older nodes have no stations.
+                Err(_) => {}
+            }
         }
-    }
-    if kind == "episode" || !types.1.is_empty() {
-        match Episodes::load(options, output).boxed_local().await {
-            Ok(all) => own.extend(all.matching(&words)),
-            Err(failure) if kind == "episode" => return Err(failure),
-            // Guests and older nodes have no episodes.
-            Err(_) => {}
+        if kind == "episode" || !types.1.is_empty() {
+            match Episodes::load(options, output).boxed_local().await {
+                Ok(all) => own.extend(all.matching(&words)),
+                Err(failure) if kind == "episode" => return Err(failure),
+                // Guests and older nodes have no episodes.
+                Err(_) => {}
+            }
         }
+        let mut library = async |offset: u32, limit: u32| match kind {
+            "episode" | "station" => Ok(Listing::default()),
+            _ => catalog.search_widely(&words, types, offset, limit).await,
+        };
+        // Stations and episodes follow the library, unless they match better.
+        let are_first = !own.is_empty()
+            && (own.iter().any(|row| row.title.to_lowercase() == words.to_lowercase())
+                || library(0, 1).await?.rows.iter().all(|row| row.close));
+        let (before, after) = own.split_at(if are_first { own.len() } else { 0 });
+        let page = async |offset: u32, limit: u32| {
+            let found = library(offset.saturating_sub(before.len() as u32), limit).await;
+            found.map(|found| merge(before, found, after, offset, limit))
+        };
+        show_pages(self.offset, self.limit, page, "no matches; try other words", output).await
     }
-    let mut library = async |offset: u32, limit: u32| match kind {
-        "episode" | "station" => Ok(Listing::default()),
-        _ => catalog.search_widely(&words, types, offset, limit).await,
-    };
-    // Stations and episodes follow the library, unless they match better.
-    let are_first = !own.is_empty()
-        && (own.iter().any(|row| row.title.to_lowercase() == words.to_lowercase())
-            || library(0, 1).await?.rows.iter().all(|row| row.close));
-    let (before, after) = own.split_at(if are_first { own.len() } else { 0 });
-    let page = async |offset: u32, limit: u32| {
-        let found = library(offset.saturating_sub(before.len() as u32), limit).await;
-        found.map(|found| merge(before, found, after, offset, limit))
-    };
-    show_pages(args.offset, args.limit, page, "no matches; try other words", output).await
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
 }
 
 /// One page of a list that has rows before and after those of the library. `found` begins where the page does, or at 0.

@@ -13,8 +13,8 @@ use serde_json::json;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
+use super::args::LiveSource;
 use crate::error::Failure;
-use crate::options::LiveSource;
 use crate::print::output::Output;
 use crate::print::text;
 

@@ -11,60 +11,19 @@ use tonic::Response;
 
 use super::account::{end_login, forget_login};
 use super::calls::{change, person_json, person_text};
-use crate::common::prompt::Passwords;
+use super::passwords::DeviceArgs;
 use crate::error::Failure;
 use crate::net::connection::ask_as_stranger;
 use crate::net::invite_link::{InviteLink, NoInvite, is_link};
 use crate::net::login::{Login, Reach, Saved};
-use crate::options::{DeviceArgs, Options, RegisterArgs, RoomArg};
+use crate::options::{Options, RoomArg};
 
 #[derive(Clone, Copy, Debug)]
-enum Way {
+pub(super) enum Way {
     Register,
     LogIn,
     Enter,
     Recover,
-}
-
-pub(super) async fn register(typed: &Options, args: RegisterArgs) -> Result<(), Failure> {
-    let from_file = args.invite_file.map(|path| {
-        jam_files::settings::read(&path).map_err(|error| {
-            Failure::local(format!("can't read the invite in {}", path.display()), error)
-        })
-    });
-    let link = from_file.transpose()?.or(args.invite).as_deref().map(parse).transpose()?;
-    let options =
-        link.as_ref().map_or_else(|| typed.clone(), |link| typed.following(link)).for_password()?;
-    let asked = Credentials {
-        name: args.name.map_or_else(|| typed.user(), Ok)?,
-        password: Passwords::open(&options, &args.device)?.choose()?,
-        invite: link.map(|link| link.secret.0.to_vec()).unwrap_or_default(),
-        ..Credentials::default()
-    };
-    admit_and_tell(&options, Way::Register, asked, args.device).await
-}
-
-pub(super) async fn log_in(
-    options: &Options,
-    name: Option<String>,
-    device: DeviceArgs,
-) -> Result<(), Failure> {
-    let name = name.or(options.user.clone()).map_or_else(|| options.user(), Ok)?;
-    let password = Passwords::open(options, &device)?.read("Password")?;
-    let asked = Credentials { name, password, ..Credentials::default() };
-    admit_and_tell(options, Way::LogIn, asked, device).await
-}
-
-pub(super) async fn recover(
-    typed: &Options,
-    link: &str,
-    device: DeviceArgs,
-) -> Result<(), Failure> {
-    let link = parse(link)?;
-    let options = typed.following(&link).for_password()?;
-    let password = Passwords::open(&options, &device)?.choose()?;
-    let asked = Credentials { password, invite: link.secret.0.to_vec(), ..Credentials::default() };
-    admit_and_tell(&options, Way::Recover, asked, device).await
 }
 
 /// If a room is given as a link, comes in by it, and names the room instead. Returns the options with the login to go on with.
@@ -102,11 +61,11 @@ pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options,
     Ok(options.logged_in())
 }
 
-fn parse(link: &str) -> Result<InviteLink, Failure> {
+pub(super) fn parse(link: &str) -> Result<InviteLink, Failure> {
     link.parse().map_err(|error: NoInvite| Failure::Usage(error.to_string()))
 }
 
-async fn admit_and_tell(
+pub(super) async fn admit_and_tell(
     options: &Options,
     way: Way,
     asked: Credentials,

@@ -1,5 +1,6 @@
-//! Creates, lists and revokes the passwords of Subsonic apps.
+//! `jam app-password`: creates, lists and revokes the passwords of Subsonic apps.
 
+use clap::{Args, Subcommand};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::app_passwords_client::AppPasswordsClient;
 use jam_proto::wire::v1::{AppPassword, AppPasswordsReply, AppPasswordsRequest};
@@ -9,29 +10,63 @@ use tonic::{Response, Status};
 use super::calls::show_all;
 use super::invites::address_for_guests;
 use crate::common::once;
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
 use crate::net::connection::{ClusterConnection, NodeClient};
-use crate::options::{AppPasswordVerb, Options};
+use crate::options::Options;
 use crate::print::dates::day;
 use crate::print::text;
 
-pub(in crate::commands) async fn run(
-    options: &Options,
-    verb: Option<AppPasswordVerb>,
-) -> Result<(), Failure> {
-    match verb {
-        Some(AppPasswordVerb::Create { name }) => create(options, name).await?,
-        Some(AppPasswordVerb::Revoke { name }) => {
-            let asked = AppPasswordsRequest { revoke: Some(name.clone()), ..Default::default() };
-            change(options, &mut options.find().await?, asked).await?;
-            let said = || format!("The app password '{}' is revoked.", text::clean(&name));
-            options.output().show(|| json!({"revoked": name}), said);
+/// Create, list or revoke passwords for Subsonic apps
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  jam app-password create phone\n  jam app-password list")]
+pub(crate) struct AppPasswordArgs {
+    #[command(subcommand)]
+    pub verb: Option<AppPasswordVerb>,
+}
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum AppPasswordVerb {
+    /// Generate a password for one app, and show it once
+    #[command(after_help = "Example:\n  jam app-password create phone")]
+    Create {
+        /// What you call the app or its device
+        name: String,
+    },
+    /// List the names of your app passwords
+    #[command(after_help = "Example:\n  jam app-password list")]
+    List,
+    /// Make a password invalid at every node
+    #[command(visible_alias = "remove", after_help = "Example:\n  jam app-password revoke phone")]
+    Revoke {
+        /// An exact name or an id, as `jam app-password list` shows them
+        name: String,
+    },
+}
+
+impl Run for AppPasswordArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        match self.verb {
+            Some(AppPasswordVerb::Create { name }) => create(options, name).await?,
+            Some(AppPasswordVerb::Revoke { name }) => {
+                let asked =
+                    AppPasswordsRequest { revoke: Some(name.clone()), ..Default::default() };
+                change(options, &mut options.find().await?, asked).await?;
+                let said = || format!("The app password '{}' is revoked.", text::clean(&name));
+                options.output().show(|| json!({"revoked": name}), said);
+            }
+            Some(AppPasswordVerb::List) | None => {
+                show_all(options, &list(options).await?, password_json, password_row);
+            }
         }
-        Some(AppPasswordVerb::List) | None => {
-            show_all(options, &list(options).await?, password_json, password_row);
-        }
+        Ok(())
     }
-    Ok(())
+
+    fn changes_something(&self) -> bool {
+        !matches!(self.verb, None | Some(AppPasswordVerb::List))
+    }
 }
 
 /// For `jam me export`.

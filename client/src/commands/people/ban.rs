@@ -1,16 +1,20 @@
-//! The result of `jam ban`: what became of the person's link, and the link that replaces it.
+//! `jam ban`: also says what became of the person's link, and makes one that replaces it.
 
 use std::time::Duration;
 
+use clap::Args;
 use jam_proto::ids::RoomCode;
 use jam_proto::limits::INVITE_SECS_MAX;
 use jam_proto::people::Purpose;
-use jam_proto::rules::Role;
+use jam_proto::rules::{MemberChange, Role};
 use jam_proto::wire::v1::SubmitReply;
 use serde_json::Value;
 
 use super::invites;
+use super::member::{self, MemberArgs};
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
+use crate::join::JobKind;
 use crate::offline::ledger::now_unix;
 use crate::options::Options;
 
@@ -19,8 +23,35 @@ const USES_DEFAULT: u32 = 100;
 /// Leaves time to pass the new link on.
 const LIFETIME_SECS_MIN: i64 = 3600;
 
+/// Ban somebody from a room, and replace its guest links
+#[derive(Args, Debug)]
+#[command(allow_missing_positional = true, after_help = "Example:\n  jam ban sam")]
+pub(crate) struct BanArgs {
+    #[command(flatten)]
+    pub member: MemberArgs,
+}
+
+impl Run for BanArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        let MemberArgs { room, person } = &self.member;
+        let changed = member::change(options, room.word(), person, MemberChange::Ban).await?;
+        Box::pin(report(options, &changed.room, &changed.reply, changed.json, &changed.done)).await;
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
 /// `object` and `done` describe the ban. It stands whether or not a new link can be made.
-pub(in crate::commands) async fn report(
+async fn report(
     options: &Options,
     room: &RoomCode,
     reply: &SubmitReply,

@@ -1,10 +1,13 @@
-//! Making, listing and withdrawing invites.
+//! `jam invites`, and how the other commands make an invite.
 
 use std::io::{IsTerminal, stdout};
 use std::time::Duration;
 
+use clap::builder::TypedValueParser;
+use clap::{Args, Subcommand};
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::InviteSecret;
+use jam_proto::settings::Cap;
 use jam_proto::wire::v1::{
     Invite, InviteReply, InviteRequest, ListInvitesRequest, WithdrawRequest,
 };
@@ -13,28 +16,77 @@ use qrcode::{EcLevel, QrCode};
 use serde_json::{Value, json};
 
 use super::calls::{ask, change, is_id, only, short, show_all};
+use crate::common::run::{Context, Run};
 use crate::error::{Failure, malformed};
+use crate::join::JobKind;
 use crate::net::connection::{ClusterConnection, NodeClient};
 use crate::net::invite_link::{self, InviteLink};
 use crate::net::reachable;
-use crate::options::target::Target;
-use crate::options::{InviteArgs, Options};
+use crate::options::Options;
 use crate::print::dates::minute;
 use crate::print::text;
 
-pub(super) async fn to_room(options: &Options, args: &InviteArgs) -> Result<(), Failure> {
-    let room = Target::find(options, args.room.word()).await?.room;
-    make(options, &Purpose::Room(room, args.role), args.lifetime, args.uses).await
+/// List your open invites, or withdraw one
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  jam invites\n  jam invites withdraw 3f9a1c20")]
+pub(crate) struct InvitesArgs {
+    #[command(subcommand)]
+    pub verb: Option<InvitesVerb>,
 }
 
-pub(super) async fn to_register(
-    options: &Options,
-    operator: bool,
-    lifetime: Duration,
-    uses: u32,
-) -> Result<(), Failure> {
-    make(options, if operator { &Purpose::Operator } else { &Purpose::Account }, lifetime, uses)
-        .await
+#[derive(Subcommand, Debug)]
+pub(crate) enum InvitesVerb {
+    /// Withdraw an invite; people who have already used it stay
+    #[command(visible_alias = "remove", after_help = "Example:\n  jam invites withdraw 3f9a1c20")]
+    Withdraw {
+        /// The invite's link, or its id (or a prefix) from `jam invites`
+        invite: String,
+    },
+    /// List them, as `jam invites` does
+    #[command(after_help = "Example:\n  jam invites list")]
+    List,
+}
+
+impl Run for InvitesArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        match self.verb {
+            None | Some(InvitesVerb::List) => list(options).await,
+            Some(InvitesVerb::Withdraw { invite }) => withdraw(options, &invite).await,
+        }
+    }
+
+    fn changes_something(&self) -> bool {
+        !matches!(self.verb, None | Some(InvitesVerb::List))
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+async fn list(options: &Options) -> Result<(), Failure> {
+    show_all(options, &open(options).await?, invite_json, |invite| {
+        let (purpose, room) = purpose_of(invite);
+        let left = format!("{} left", text::count(invite.uses_left as usize, "use"));
+        let until = format!("until {}", minute(invite.expires_unix));
+        vec![short(&invite.id), purpose.to_owned(), room.unwrap_or_default(), left, until]
+    });
+    Ok(())
+}
+
+async fn withdraw(options: &Options, word: &str) -> Result<(), Failure> {
+    let linked = word.parse::<InviteLink>().ok().map(|link| link.secret.id().to_wire());
+    let ids = open(options).await?.into_iter().map(|invite| invite.id);
+    let id =
+        only(ids.filter(|id| is_id(word, id) || linked.as_ref() == Some(id)), word, "invites")?;
+    let request = WithdrawRequest { invite: id.clone() };
+    change(options, "the withdrawal", async |mut node| node.withdraw(request.clone()).await)
+        .await?;
+    let text = || "The invite is withdrawn. People who have already used it stay.".to_owned();
+    options.output().show(|| json!({"withdrawn": hex::encode(&id)}), text);
+    Ok(())
 }
 
 /// Prints the link of a new invite, and for a person its QR code and how to use it.
@@ -125,29 +177,6 @@ pub(in crate::commands) fn qr_code(link: &str) -> Option<String> {
     Some(drawn.lines().map(|line| format!("\x1b[30;107m{line}\x1b[0m\n")).collect())
 }
 
-pub(super) async fn list(options: &Options) -> Result<(), Failure> {
-    show_all(options, &open(options).await?, invite_json, |invite| {
-        let (purpose, room) = purpose_of(invite);
-        let left = format!("{} left", text::count(invite.uses_left as usize, "use"));
-        let until = format!("until {}", minute(invite.expires_unix));
-        vec![short(&invite.id), purpose.to_owned(), room.unwrap_or_default(), left, until]
-    });
-    Ok(())
-}
-
-pub(super) async fn withdraw(options: &Options, word: &str) -> Result<(), Failure> {
-    let linked = word.parse::<InviteLink>().ok().map(|link| link.secret.id().to_wire());
-    let ids = open(options).await?.into_iter().map(|invite| invite.id);
-    let id =
-        only(ids.filter(|id| is_id(word, id) || linked.as_ref() == Some(id)), word, "invites")?;
-    let request = WithdrawRequest { invite: id.clone() };
-    change(options, "the withdrawal", async |mut node| node.withdraw(request.clone()).await)
-        .await?;
-    let text = || "The invite is withdrawn. People who have already used it stay.".to_owned();
-    options.output().show(|| json!({"withdrawn": hex::encode(&id)}), text);
-    Ok(())
-}
-
 /// The one that ends first comes first.
 pub(in crate::commands) async fn open(options: &Options) -> Result<Vec<Invite>, Failure> {
     let asked = ask(options, "the invites", async |mut node| {
@@ -170,4 +199,8 @@ fn purpose_of(invite: &Invite) -> (&'static str, Option<String>) {
         Ok(purpose) => (purpose.as_str(), None),
         Err(_) => ("unknown", None),
     }
+}
+
+pub(crate) fn uses() -> impl TypedValueParser<Value = u32> {
+    clap::value_parser!(u32).range(1..=Cap::InviteUses.ceiling() as i64)
 }

@@ -1,26 +1,117 @@
 //! `jam play`: the room, one of its songs, files, or something of the library.
 
+use std::fmt::Debug;
 use std::path::PathBuf;
 
+use clap::Args;
 use futures_util::FutureExt;
+use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::order::RowId;
+use serde_json::json;
 
 use crate::commands::queue::add::words::{Meaning, search_advice};
-use crate::commands::queue::add::{files, items};
-use crate::common::edit::Editor;
-use crate::common::order_editor::OrderEditor;
+use crate::commands::queue::add::{self, items};
+use crate::common::add_items::{AddItems, ItemFlags};
+use crate::common::edit::{Edit, Editor, song_of};
+use crate::common::order_editor::{OrderEditor, song};
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
 use crate::error::Failure;
+use crate::join::JobKind;
 use crate::options::target::Target;
-use crate::options::{AddItems, Entries, Options, PlayItems};
+use crate::options::value_sources::ValueSources;
+use crate::options::{Entries, Options, complete};
 use crate::print::output::Output;
 
-pub(crate) async fn play(
-    options: &Options,
-    words: &[String],
-    output: Output,
-) -> Result<(), Failure> {
+/// Start the music, or play a song, an album, an artist or a playlist now
+#[derive(Args, Debug)]
+#[command(
+    override_usage = "jam play [OPTIONS] [ROOM] [ENTRY|ID|FILE|WORDS]...",
+    after_help = "Examples:\n  jam play\n  jam play 17       play this song of the queue now\n  jam play ABCD-EFGH-JKMN 17\n  jam play blue hour\n  jam play 80s --shuffle\n  jam play --shuffle     the whole library\n  jam play song-12\n\nWords search the library only at a terminal, and a number is always an entry. Otherwise, use\n`jam play --find WORDS`."
+)]
+pub(crate) struct PlayArgs {
+    #[command(flatten)]
+    pub sources: ValueSources,
+    /// An entry number or a row id from `jam queue --all`, ids of the library, files, or words. A room may come before it
+    #[arg(value_name = "ENTRY", num_args = 0.., add = complete::rooms_and_entries())]
+    pub words: Vec<String>,
+    #[command(flatten)]
+    pub flags: PlayFlags,
+}
+
+// The flags of `jam add`, with a help of their own.
+#[derive(Args, Debug, Default)]
+pub(crate) struct PlayFlags {
+    /// Play the library's best match for these words
+    #[arg(long, value_name = "WORDS", num_args = 1..)]
+    find: Vec<String>,
+    /// Play this song, album, artist, genre or playlist of the library; may be repeated
+    #[arg(long, value_name = "ID")]
+    item: Vec<String>,
+    /// Play the whole library; songs that people add go ahead of it
+    #[arg(long)]
+    all: bool,
+    /// Play what is added at once
+    #[arg(long, hide = true)]
+    now: bool,
+    /// Play it in random order; without words, play the whole library so
+    #[arg(long)]
+    shuffle: bool,
+}
+
+impl PlayArgs {
+    /// `None` unless one is typed. `JAM_ALL` or a `shuffle` in the config file must not make
+    /// `jam play` replace the room's list.
+    pub fn typed_flags(&self) -> Option<ItemFlags> {
+        let names = ["find", "item", "all", "shuffle"];
+        if !names.iter().any(|name| self.sources.is_typed(name)) {
+            return None;
+        }
+
+        let flags = &self.flags;
+        Some(ItemFlags {
+            find: flags.find.clone(),
+            item: flags.item.clone(),
+            all: flags.all,
+            now: flags.now,
+            shuffle: flags.shuffle,
+        })
+    }
+}
+
+impl Run for PlayArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        match self.typed_flags() {
+            Some(flags) => play_items(options, &self.words, flags, output).boxed_local().await,
+            None => play(options, &self.words, output).boxed_local().await,
+        }
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        let is_row = |word: &String| word.parse::<u64>().is_ok() || RowId::parse(word).is_some();
+        let names_songs = self.words.last().is_some_and(|word| !is_row(word));
+        let may_add = names_songs && self.typed_flags().is_none();
+        Some(if may_add { JobKind::MayAdd } else { JobKind::Control })
+    }
+
+    fn check_usage(&self) -> Result<(), &'static str> {
+        if self.typed_flags().is_some_and(|flags| flags.selections() > 1) {
+            return Err("give either words, --find, --item or --all");
+        }
+        Ok(())
+    }
+}
+
+async fn play(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
     let (named, rest) = split_room(options, words, true).await?;
     let has_room = named.is_some();
     let target = async || match named {
@@ -30,28 +121,31 @@ pub(crate) async fn play(
     match (rest, rest.first().and_then(|word| entry(word))) {
         ([], _) => Editor::of(options, target().await?, output).play().await,
         ([word], Some(entry)) => {
-            let jumped = Editor::of(options, target().await?, output).jump(entry).await;
+            let mut editor = Editor::of(options, target().await?, output);
+            let jumped = jump(&mut editor, entry).await;
             jumped.map_err(|failure| with_search_advice(failure, word))
         }
         ([row], _) if RowId::parse(row).is_some() => {
-            OrderEditor { options, target: target().await?, output }.play(row).await
+            let mut editor = OrderEditor { options, target: target().await?, output };
+            play_row(&mut editor, row).await
         }
         _ => {
             let words = selection(options, rest, has_room)?;
             let mut args = AddItems::default();
             args.flags.now = true;
-            Box::pin(files::add_to(options, target().await?, &words, args, output)).await
+            Box::pin(add::add_to(options, target().await?, &words, args, output)).await
         }
     }
 }
 
 /// `jam play` with a flag.
-pub(crate) async fn play_items(
+async fn play_items(
     options: &Options,
-    PlayItems { words, mut flags }: PlayItems,
+    words: &[String],
+    mut flags: ItemFlags,
     output: Output,
 ) -> Result<(), Failure> {
-    let (named, rest) = split_room(options, &words, false).await?;
+    let (named, rest) = split_room(options, words, false).await?;
     match rest {
         [] => flags.all |= flags.selections() == 0,
         _ if flags.selections() > 0 => {
@@ -73,8 +167,22 @@ pub(crate) async fn play_items(
     let args = AddItems { flags, ..AddItems::default() };
     match words.is_empty() {
         true => items::add(options, target, &args, output).boxed_local().await,
-        false => files::add_to(options, target, &words, args, output).boxed_local().await,
+        false => add::add_to(options, target, &words, args, output).boxed_local().await,
     }
+}
+
+async fn jump(editor: &mut Editor<'_>, id: EntryId) -> Result<(), Failure> {
+    let jump = |view: &View| {
+        let song = song_of(id, view.room.entry(id));
+        Edit::new(Command::Jump { entry: id }, format!("playing {song}"))
+    };
+    editor.edit(&format!("play {id}"), "playing it", jump).await
+}
+
+async fn play_row(editor: &mut OrderEditor<'_>, row: &str) -> Result<(), Failure> {
+    let reply = editor.edit("play", row).await?;
+    editor.show(&reply, json!({"row": row}), format!("playing {}", song(&reply, row)));
+    Ok(())
 }
 
 /// The words as `jam add` takes them. Fails if they need a search whose result nobody would see.

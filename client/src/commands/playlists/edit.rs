@@ -6,6 +6,7 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::BATCH_MAX;
 use jam_proto::wire::v1::{self as wire, ChangePlaylistRequest, Playlist, PlaylistEdit};
 
+use super::args::{Page, PlayListArgs, ShareArgs, Which};
 use super::names::id_in;
 use super::service::{Service, row_of};
 use super::show::{playlist_json, summary};
@@ -13,7 +14,6 @@ use crate::common::order::show::tell_wait;
 use crate::common::room_library;
 use crate::error::Failure;
 use crate::options::target::Target;
-use crate::options::{Page, PlayListArgs, ShareArgs, Which};
 use crate::print::text;
 
 impl Service<'_> {

@@ -14,11 +14,11 @@ use jam_world::system;
 use prost::Message;
 use serde_json::json;
 
+use super::args::{ImportArgs, Which};
 use super::service::Service;
 use super::show::{playlist_json, summary};
 use crate::common::catalog::PAGE_ROWS;
 use crate::error::{Failure, malformed};
-use crate::options::{ImportArgs, Which};
 use crate::print::text;
 
 /// The tag and the length of a song in a request.

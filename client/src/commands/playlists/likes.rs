@@ -1,73 +1,58 @@
-//! `jam like`, `unlike`, `likes`, `follow` and `unfollow`.
+//! `jam likes`, and how the commands for likes and follows find and mark things.
 
-use jam_proto::error_code::ErrorCode;
+use clap::Args;
 use jam_proto::playlists::User;
 use jam_proto::wire::v1::Row;
 
-use super::names::{id_in, is_named, only, phrases};
+use super::args::{Page, Which};
+use super::names::{is_named, only};
 use super::service::{Service, row_of};
 use crate::common::catalog::is_id;
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
-use crate::options::{FollowArgs, LIKED_TYPES, LikeArgs, Page, Which};
+use crate::join::JobKind;
 use crate::print::output::UNCHANGED;
 use crate::print::rows;
 
 const NONE: &str = "none yet; `jam like` and `jam follow` add some";
+const LIKED_TYPES: [&str; 5] = ["song", "album", "artist", "playlist", "person"];
+
+/// List what you like, have saved or follow, newest first
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam likes\n  jam likes --type artist\n  jam playlist play likes"
+)]
+pub(crate) struct LikesArgs {
+    /// What to list [default: all types, but only songs with --json]
+    #[arg(long = "type", value_name = "TYPE", value_parser = LIKED_TYPES)]
+    pub kind: Option<String>,
+    #[command(flatten)]
+    pub page: Page,
+}
+
+impl Run for LikesArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        let Self { kind, page } = self;
+        let key = format!("Likes {{ kind: {kind:?}, page: {page:?} }}");
+        let (mut service, id) = Service::open_once(options, &key).await?;
+        id.close(match kind {
+            None if !context.output().is_json() => service.print_all_likes(page).await,
+            kind => service.print_likes(&[kind.as_deref().unwrap_or("song")], page).await,
+        })
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::MayAdd)
+    }
+}
 
 impl Service<'_> {
-    pub(super) async fn like(&mut self, args: &LikeArgs, undo: bool) -> Result<(), Failure> {
-        let mut found = Vec::new();
-        if args.ids.is_empty() {
-            found.push(self.current(&args.kind).await?);
-        }
-        for phrase in phrases(&args.ids) {
-            found.push(match undo {
-                true => self.among_own(&phrase, &[&args.kind]).await?,
-                false => self.catalog.resolve(&phrase, &args.kind).await?,
-            });
-        }
-        self.mark(&found, undo).await
-    }
-
-    pub(super) async fn follow(&mut self, args: &FollowArgs, undo: bool) -> Result<(), Failure> {
-        let (name, kind) = (args.name.join(" "), args.kind.as_deref());
-        let (name, kinds) = (
-            id_in(&name).unwrap_or(&name),
-            kind.map_or(vec!["person", "artist"], |kind| vec![kind]),
-        );
-        if name.is_empty() {
-            return self.print_likes(&kinds, Page::default()).await;
-        }
-        if undo {
-            let row = self.among_own(name, &kinds).await?;
-            return self.mark(&[row], true).await;
-        }
-        let is_person = kind == Some("person") || User::parse(name).is_some();
-        // Without logins every name is a person's, so there an artist comes first.
-        if is_person || kind.is_none() && !is_id(name) && self.options.login.is_some() {
-            let id =
-                User::parse(name).map_or_else(|| format!("user-{name}"), |user| user.to_string());
-            let person =
-                Row { r#type: "person".to_owned(), id, title: name.to_owned(), ..Row::default() };
-            match self.mark(&[person], false).await {
-                Err(failure) if !is_person && failure.code() == ErrorCode::PersonUnknown => {}
-                outcome => return outcome,
-            }
-        }
-        match self.catalog.resolve(name, "artist").await {
-            Ok(row) => self.mark(&[row], false).await,
-            Err(Failure::Refused { code: code @ ErrorCode::ItemUnknown, message })
-                if kind.is_none() =>
-            {
-                Err(Failure::refused(
-                    code,
-                    format!("{message}, or follow a person with --type person"),
-                ))
-            }
-            Err(failure) => Err(failure),
-        }
-    }
-
     pub(super) async fn follow_playlist(
         &mut self,
         which: &Which,
@@ -92,25 +77,8 @@ impl Service<'_> {
         Ok(())
     }
 
-    /// The current song, its album or its artist.
-    async fn current(&mut self, kind: &str) -> Result<Row, Failure> {
-        let song = self.current_song().await?;
-        let id = match kind {
-            "album" => song.album_id,
-            "artist" => song.artists.into_iter().next().unwrap_or_default().id,
-            _ => return Ok(song),
-        };
-        if id.is_empty() {
-            return Err(Failure::refused(
-                ErrorCode::ItemUnknown,
-                format!("the current song has no {kind} in the library; name one"),
-            ));
-        }
-        self.catalog.resolve(&id, kind).await
-    }
-
     /// An id also works for what the caller can no longer see.
-    async fn among_own(&mut self, text: &str, kinds: &[&str]) -> Result<Row, Failure> {
+    pub(super) async fn among_own(&mut self, text: &str, kinds: &[&str]) -> Result<Row, Failure> {
         if is_id(text) || User::parse(text).is_some() {
             let known = if is_id(text) { self.catalog.resolve(text, "").await.ok() } else { None };
             let kind =
@@ -123,7 +91,7 @@ impl Service<'_> {
         only(own, text, |row| format!("{} ({})", row.id, rows::name(row)))
     }
 
-    async fn mark(&mut self, found: &[Row], undo: bool) -> Result<(), Failure> {
+    pub(super) async fn mark(&mut self, found: &[Row], undo: bool) -> Result<(), Failure> {
         let ids: Vec<String> = found.iter().map(|row| row.id.clone()).collect();
         let changed = self.set_likes(&ids, undo).await? as usize;
         let already = if changed == 0 { UNCHANGED } else { "" };

@@ -5,9 +5,10 @@
 mod sources;
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use clap::Args;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::{IMPORT_BATCH_MAX, RATINGS_MAX};
 use jam_proto::wire::v1::ratings_client::RatingsClient;
@@ -17,13 +18,48 @@ use serde_json::json;
 use self::sources::{Export, Marked, Subject};
 use super::service::Service;
 use crate::common::once;
+use crate::common::run::{Context, Run};
 use crate::error::Failure;
-use crate::options::MoveInArgs;
 use crate::print::text;
 
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
 /// So many rows with the largest tags fit into one answer.
 const PAGE_RATINGS: u32 = 200;
+
+/// Bring your stars, ratings and play counts from Subsonic or iTunes
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam import https://ann@music.example.net\n  jam import Library.xml --dry-run\n\nEach import replaces the last one. `jam playlist import` reads playlists."
+)]
+pub(crate) struct MoveInArgs {
+    /// A Subsonic server's URL, or a library that iTunes or Apple Music exported as XML
+    #[arg(value_name = "URL|FILE", required_unless_present = "undo")]
+    pub source: Option<PathBuf>,
+    /// Your name at that server [default: the one in the URL]
+    #[arg(long, value_name = "NAME")]
+    pub subsonic_user: Option<String>,
+    /// A file with your password there [default: ask, or read standard input]
+    #[arg(long, value_name = "FILE", alias = "password-file")]
+    pub subsonic_password_file: Option<PathBuf>,
+    /// Report what would be imported, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Remove what you have imported
+    #[arg(long, conflicts_with_all = ["source", "dry_run"])]
+    pub undo: bool,
+}
+
+impl Run for MoveInArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let (mut service, id) = Service::open_once(options, &format!("Import({self:?})")).await?;
+        id.close(Box::pin(service.move_in(&self)).await)
+    }
+
+    fn changes_something(&self) -> bool {
+        !self.dry_run
+    }
+}
 
 impl Service<'_> {
     pub(super) async fn move_in(&mut self, args: &MoveInArgs) -> Result<(), Failure> {

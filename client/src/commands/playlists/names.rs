@@ -8,15 +8,16 @@ use jam_proto::library::Selection;
 use jam_proto::playlists::{LIKES, User};
 use jam_proto::wire::v1::{ListedSong, Playlist, PlaylistEntry, Row};
 
+use super::args::{Page, Which};
 use super::service::{Service, row_of};
-use crate::commands::View;
 use crate::common::catalog::is_id;
 use crate::common::file_failures::tell_skipped;
 use crate::common::hosted;
 use crate::common::hosted::folders::MusicFolders;
+use crate::common::view::View;
 use crate::error::Failure;
+use crate::options::Entries;
 use crate::options::target::Target;
-use crate::options::{Entries, Page, Which};
 use crate::print::{rows, text};
 use crate::songs::order::Plan;
 

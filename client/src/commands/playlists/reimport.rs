@@ -10,9 +10,9 @@ use jam_world::system;
 
 use self::plan::{Candidate, Plan};
 use self::record::{Record, Records};
+use super::args::Page;
 use super::service::{Service, row_of};
 use crate::error::Failure;
-use crate::options::Page;
 use crate::print::{rows, text};
 
 /// The import of one file.

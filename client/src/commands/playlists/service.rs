@@ -5,11 +5,12 @@ use jam_proto::wire::v1::playlists_client::PlaylistsClient;
 use jam_proto::wire::v1::{self as wire, Playlist, PlaylistEdit, PlaylistEntry, Row};
 use tonic::{Response, Status};
 
+use super::args::Page;
 use crate::common::catalog::{Catalog, PAGE_ROWS};
-use crate::common::once;
+use crate::common::once::{self, RequestId};
 use crate::error::Failure;
 use crate::net::connection::{NodeClient, Signed};
-use crate::options::{Options, Page};
+use crate::options::Options;
 use crate::print::output::Output;
 
 /// The longest ids fit into one request so many times.
@@ -33,6 +34,19 @@ pub(super) struct Service<'a> {
 }
 
 impl<'a> Service<'a> {
+    /// Opens it for one command, which the caller ends by closing the request id.
+    ///
+    /// `key` tells the command from others. It names the saved id of one whose outcome is unknown,
+    /// which a later release must find too. So the keys, and the `Debug` forms in them, stay.
+    pub async fn open_once(options: &'a Options, key: &str) -> Result<(Self, RequestId), Failure> {
+        let mut service = Self::open(options, options.output()).await?;
+        let room = &options.default_room;
+        let cluster = &service.catalog.cluster;
+        let id = RequestId::open(options, cluster, &format_args!("({key}, {room:?})"))?;
+        service.request.clone_from(&id.text);
+        Ok((service, id))
+    }
+
     pub async fn open(options: &'a Options, output: Output) -> Result<Self, Failure> {
         let (catalog, user) = (Catalog::open(options).await?, options.user()?);
         Ok(Self { options, output, catalog, user, request: String::new(), changes: 0 })

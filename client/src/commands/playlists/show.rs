@@ -8,11 +8,12 @@ use jam_proto::wire::v1::{Playlist, PlaylistEntry, WatchPlaylistsRequest};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
+use super::args::{Page, Which};
 use super::rules;
 use super::service::{Service, row_of, version};
 use crate::common::locations::{self, Song};
 use crate::error::{Failure, malformed};
-use crate::options::{Options, Page, Which};
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::{rows, text};
 

@@ -6,13 +6,13 @@ use jam_files::nsp;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{Playlist, SaveSmartPlaylistRequest, SmartRule, SmartRules};
 
+use super::args::{ImportArgs, Page, SmartArgs, Which};
 use super::import::{name_for, read_file};
 use super::names::is_id_or_link;
 use super::rules;
 use super::service::{Service, row_of};
 use super::show::{playlist_json, summary};
 use crate::error::Failure;
-use crate::options::{ImportArgs, Page, SmartArgs, Which};
 use crate::print::text;
 
 impl Service<'_> {

@@ -6,13 +6,13 @@ use jam_proto::wire::v1::trash_client::TrashClient;
 use jam_proto::wire::v1::{self as wire, DeletedPlaylist, Playlist, Row};
 use serde_json::Value;
 
+use super::args::{Page, Which};
 use super::names::{id_in, is_named, only};
 use super::service::{PAGE_BYTES_MAX, Service, pages, row_of};
 use super::show::{playlist_json, print_table, summary};
 use crate::common::once;
 use crate::error::Failure;
 use crate::net::connection::{NodeClient, Signed};
-use crate::options::{Page, Which};
 use crate::print::{dates, rows, text};
 
 impl Service<'_> {

@@ -1,5 +1,6 @@
 //! `jam report plays`: a set list or the split of a pool, as a table, JSON or CSV.
 
+pub(crate) mod args;
 mod royalties;
 
 use std::cmp::Reverse;
@@ -11,10 +12,14 @@ use jam_proto::wire::v1::{self as wire, CountedSong, PlayLine, PoolShare};
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
+use self::args::{PlaysArgs, ReportArgs, ReportVerb};
 use self::royalties::Payout;
-use super::{NO_PLAYS, connect, remark_months, show_rows, with_months};
+use super::{NO_PLAYS, connect, remark_months, with_months};
+use crate::common::run::{Context, Run};
+use crate::common::table::show_rows;
 use crate::error::Failure;
-use crate::options::{Options, ReportArgs};
+use crate::join::JobKind;
+use crate::options::Options;
 use crate::print::output::Output;
 use crate::print::{dates, text};
 
@@ -39,7 +44,23 @@ const SONG_COLUMNS: [&str; 5] = ["title", "artist", "isrc", "plays", "left_out"]
 /// What spreadsheets take for the start of a formula.
 const FORMULA_MARKS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
-pub(crate) async fn plays(options: &Options, args: ReportArgs) -> Result<(), Failure> {
+impl Run for ReportArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let ReportVerb::Plays(args) = self.verb;
+        plays(options, args).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+async fn plays(options: &Options, args: PlaysArgs) -> Result<(), Failure> {
     let output = options.output();
     let is_for_payment = args.pool.is_some() || args.royalties.is_given();
     let period = args.period.read(!output.is_json() && !args.csv && !is_for_payment);
@@ -117,7 +138,7 @@ fn number_namesakes(lines: &mut [PlayLine]) {
 /// With a pool: the holders, and then the songs that lost plays. Without one: all songs.
 fn show_counted(
     output: Output,
-    args: &ReportArgs,
+    args: &PlaysArgs,
     mut songs: Vec<CountedSong>,
     table: &Shares,
     months: &[String],
@@ -144,7 +165,7 @@ fn show_counted(
     Ok(())
 }
 
-fn remark_on_counts(output: Output, args: &ReportArgs, songs: &[CountedSong], table: &Shares) {
+fn remark_on_counts(output: Output, args: &PlaysArgs, songs: &[CountedSong], table: &Shares) {
     if songs.is_empty() {
         return output.remark(NO_PLAYS);
     }

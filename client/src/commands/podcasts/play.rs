@@ -7,6 +7,7 @@ use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::podcasts_client::PodcastsClient;
 use serde_json::json;
 
+use super::args::PlayEpisodeArgs;
 use super::index::{Index, Listed, has_words, unknown};
 use super::service::Service;
 use super::{show, transfer};
@@ -14,8 +15,8 @@ use crate::common::edit::Editor;
 use crate::common::once::{self, RequestId};
 use crate::common::room_library;
 use crate::error::Failure;
+use crate::options::SeekTo;
 use crate::options::target::Target;
-use crate::options::{PlayEpisodeArgs, SeekTo};
 use crate::print::episodes::{chapter_at, progress};
 use crate::print::{rows, text};
 

@@ -2,12 +2,14 @@
 
 use jam_proto::wire::v1::Row;
 
+use super::args::PlayEpisodeArgs;
 use super::index::{Index, Listed, has_words, is_show};
 use super::play::play_in;
 use super::service::Service;
+use crate::common::add_items::AddItems;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{AddItems, Options, PlayEpisodeArgs};
 use crate::print::output::Output;
 use crate::print::rows;
 

@@ -9,9 +9,9 @@ use jam_proto::wire::v1::podcasts_client::PodcastsClient;
 use jam_proto::wire::v1::{self as wire, Episode, EpisodeList};
 
 use super::store::Store;
-use crate::commands::View;
 use crate::common::file_failures::ends_all;
 use crate::common::once;
+use crate::common::view::View;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
 use crate::options::Options;

@@ -1,19 +1,19 @@
 //! `jam export`: the current song and all that follow, as a list that other players open.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
+use clap::Args;
 use jam_link::Address;
 use jam_proto::event::Entry;
 use jam_proto::library::{ItemId, Selection};
 use jam_proto::wire::v1::{OrderPage, OrderRow};
 use serde_json::Value;
 
-use crate::commands::View;
-use crate::common::locations::{self, SOUND, Song};
+use crate::common::locations::{self, Song};
 use crate::common::order::read;
 use crate::common::room_library;
-use crate::common::view::entry_json;
+use crate::common::run::{Context, Run};
+use crate::common::view::{View, entry_json};
 use crate::error::{Failure, malformed};
 use crate::options::target::Target;
 use crate::options::{Options, RoomArg};
@@ -30,11 +30,29 @@ struct Record {
     secs: f64,
 }
 
-pub(crate) async fn export(
-    options: &Options,
-    room: &RoomArg,
-    output: Output,
-) -> Result<(), Failure> {
+/// Print all that will play as an M3U8 playlist for `jam add` and for other players
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Example:\n  jam export > party.m3u8 && mpv party.m3u8\n\nWhere the nodes need a login, it lists the paths of this machine's music, and otherwise addresses that work for 8 hours."
+)]
+pub(crate) struct ExportArgs {
+    #[command(flatten)]
+    pub room: RoomArg,
+}
+
+impl Run for ExportArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+        export(options, &self.room, output).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+}
+
+async fn export(options: &Options, room: &RoomArg, output: Output) -> Result<(), Failure> {
     let mut target = Target::find(options, room.word()).await?;
     let view = View::of(&mut target).await?;
     let entries = view.room.queue_at(view.settled());
@@ -63,13 +81,6 @@ pub(crate) async fn export(
         output.warn(&format!("left out {} that you may not see", text::count(hidden, "song")));
     }
     Ok(())
-}
-
-/// The library's song at an exported address. On another cluster, the same id is another song.
-pub(super) fn item_at(address: &Path, target: &Target) -> Option<ItemId> {
-    let (_, address) = address.to_str()?.split('?').next()?.split_once("://")?;
-    let (node, id) = address.split_once(SOUND)?;
-    ItemId::parse(id).filter(|_| target.cluster.addresses().iter().any(|it| it.to_string() == node))
 }
 
 /// Any node that is up serves every song.

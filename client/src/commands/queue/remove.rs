@@ -1,25 +1,65 @@
 //! `jam remove`: songs out of a queue, by their numbers, row ids or titles.
 
+use std::fmt::Debug;
+
+use clap::Args;
+use futures_util::FutureExt;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::order::RowId;
+use serde_json::json;
 
 use super::titles;
-use crate::commands::View;
 use crate::common::edit::{claim, edit_json, finish, song_of};
-use crate::common::order_editor::OrderEditor;
+use crate::common::order_editor::{OrderEditor, song};
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
 use crate::error::Failure;
+use crate::join::JobKind;
 use crate::net::session::Session;
 use crate::options::target::Target;
-use crate::options::{Entries, Options};
+use crate::options::{Entries, Options, complete};
 use crate::print::output::Output;
+use crate::print::text;
 
-pub(crate) async fn remove(
-    options: &Options,
-    words: &[String],
-    output: Output,
-) -> Result<(), Failure> {
+/// Remove songs from the queue
+#[derive(Args, Debug)]
+#[command(
+    visible_alias = "rm",
+    override_usage = "jam remove [OPTIONS] [ROOM] <ENTRY>...",
+    after_help = "Examples:\n  jam remove 17\n  jam remove wooden orchard\n  jam remove ABCD-EFGH-JKMN 3 5-8 l45\n  jam remove --group 17"
+)]
+pub(crate) struct RemoveArgs {
+    /// Entry numbers (3), ranges of them (5-8), row ids from `jam queue --all`, or a song's title. A room may come before them
+    #[arg(required = true, value_name = "ENTRY", add = complete::entries())]
+    pub words: Vec<String>,
+    /// Also remove the songs that were requested with it, such as its album
+    #[arg(long)]
+    pub group: bool,
+}
+
+impl Run for RemoveArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        if self.group {
+            return remove_groups(options, self.words, output).boxed_local().await;
+        }
+        remove(options, &self.words, output).boxed_local().await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(if self.group { JobKind::Other } else { JobKind::Remove })
+    }
+}
+
+async fn remove(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
     let is_entries = |word: &String| Entries::parse(word).is_ok();
     let (mut target, words) = Target::find_in(options, words, is_entries).await?;
     if words.is_empty() {
@@ -36,9 +76,56 @@ pub(crate) async fn remove(
         removed = each(&mut session, &mut target, &named, output).await;
     }
     if removed.is_ok() && !rows.is_empty() {
-        removed = OrderEditor { options, target, output }.remove("remove", &rows).await;
+        let mut editor = OrderEditor { options, target, output };
+        removed = remove_rows(&mut editor, "remove", &rows).await;
     }
     finish(session, removed)
+}
+
+/// `jam remove --group`
+async fn remove_groups(
+    options: &Options,
+    mut words: Vec<String>,
+    output: Output,
+) -> Result<(), Failure> {
+    if !words.iter().all(|word| titles::is_number(word)) {
+        let typed = words.clone();
+        let is_number = |word: &String| titles::is_number(word);
+        let (mut target, rest) = Target::find_in(options, &typed, is_number).await?;
+        words.truncate(typed.len() - rest.len());
+        words.extend(titles::resolve(options, &mut target, rest).await?);
+    }
+
+    let is_entry = |word: &String| word.parse::<u64>().is_ok();
+    let (target, rows) = Target::find_in(options, &words, is_entry).await?;
+    if rows.is_empty() || rows.iter().any(|word| titles::row(word).is_err()) {
+        let usage = "--group takes one entry number or row id of each group; see `jam queue --all`";
+        return Err(Failure::Usage(usage.into()));
+    }
+    remove_rows(&mut OrderEditor { options, target, output }, "remove_group", rows).await
+}
+
+/// `action` is `remove` or `remove_group`.
+async fn remove_rows(
+    editor: &mut OrderEditor<'_>,
+    action: &str,
+    rows: &[String],
+) -> Result<(), Failure> {
+    // One id for the whole command: a second run repeats none of its parts.
+    let id = editor.request_id(&(action, rows))?;
+    let removing = async {
+        for (at, row) in rows.iter().enumerate() {
+            let reply = editor.send(action, row, "", format!("{}-{at}", id.text)).await?;
+            let (count, what) = match action {
+                "remove" => (1, song(&reply, row)),
+                _ => (reply.count, text::count(reply.count as usize, "song")),
+            };
+            editor.show(&reply, json!({"row": row, "removed": count}), format!("removed {what}"));
+        }
+        Ok(())
+    };
+    let outcome = removing.await;
+    id.close(outcome)
 }
 
 /// Of a range go the songs that are queued; a number by itself has to be.

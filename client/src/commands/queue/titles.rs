@@ -3,12 +3,12 @@
 use jam_proto::order::RowId;
 use jam_proto::wire::v1::{OrderPage, OrderRow};
 
-use crate::commands::View;
 use crate::common::catalog::PAGE_ROWS;
 use crate::common::order::read;
+use crate::common::view::View;
 use crate::error::Failure;
 use crate::options::target::Target;
-use crate::options::{self, Entries, MoveRow, Options, OrderVerb, RoomArg};
+use crate::options::{Entries, Options, RoomArg};
 use crate::print::text;
 
 /// An error names so many candidates.
@@ -29,25 +29,6 @@ struct Song {
     title: String,
     artist: String,
     section: Section,
-}
-
-/// Replaces the titles in a command with entry numbers or row ids.
-pub(crate) async fn resolve_in(options: &Options, verb: &mut OrderVerb) -> Result<(), Failure> {
-    match verb {
-        OrderVerb::Upvote { room, row, .. } => resolve_rows(options, room, vec![row]).await,
-        OrderVerb::Move(MoveRow { room, row, before, after, .. }) => {
-            let rows = [Some(row), before.as_mut(), after.as_mut()];
-            resolve_rows(options, room, rows.into_iter().flatten().collect()).await
-        }
-        OrderVerb::RemoveGroups(words) if !words.iter().all(|word| is_number(word)) => {
-            let typed = words.clone();
-            let (mut target, rest) = Target::find_in(options, &typed, |it| is_number(it)).await?;
-            words.truncate(typed.len() - rest.len());
-            words.extend(resolve(options, &mut target, rest).await?);
-            Ok(())
-        }
-        _ => Ok(()),
-    }
 }
 
 /// The words are one title, or else each is a number, a range, a row id or a whole title.
@@ -79,12 +60,12 @@ pub(super) async fn resolve(
 }
 
 /// The first row follows the room on the command line.
-async fn resolve_rows(
+pub(super) async fn resolve_rows(
     options: &Options,
     room: &mut RoomArg,
     mut rows: Vec<&mut String>,
 ) -> Result<(), Failure> {
-    let is_title = |word: &str| options::row(word).is_err();
+    let is_title = |word: &str| row(word).is_err();
     if !rows.iter().any(|row| is_title(row)) {
         return Ok(());
     }
@@ -103,7 +84,27 @@ async fn resolve_rows(
     Ok(())
 }
 
-fn is_number(word: &str) -> bool {
+/// A word without a letter is more likely a mistyped number than a title.
+pub(super) fn row_or_title(word: &str) -> Result<String, String> {
+    row(word).or_else(|why| match word.contains(char::is_alphabetic) {
+        true => Ok(word.to_owned()),
+        false => Err(why),
+    })
+}
+
+/// An entry number or a row id, in the form that nodes print.
+pub(crate) fn row(word: &str) -> Result<String, String> {
+    match (word.parse::<u64>(), RowId::parse(word)) {
+        (Ok(entry @ 1..), _) => Ok(entry.to_string()),
+        (_, Some(row)) => Ok(row.to_string()),
+        _ => {
+            Err("must be an entry number or a row id from `jam queue --all`, such as 3 or l45"
+                .into())
+        }
+    }
+}
+
+pub(super) fn is_number(word: &str) -> bool {
     Entries::parse(word).is_ok() || RowId::parse(word).is_some()
 }
 

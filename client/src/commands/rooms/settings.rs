@@ -1,97 +1,75 @@
-//! The commands about the rules of a room, and how `jam room` shows these.
+//! `jam room`: shows a room's settings and members, and changes a setting.
 
 mod library;
 mod open_sources;
 
+use clap::Args;
 use jam_proto::author::Author;
-use jam_proto::ids::EntryId;
-use jam_proto::rules::{MemberChange, Role, Setting, Switch};
+use jam_proto::command::Command;
+use jam_proto::rules::{Role, Setting, Switch};
 use serde_json::{Map, Value, json};
 
-use crate::commands::View;
-use crate::commands::people::ban;
-use crate::common::edit::Editor;
+use crate::common::edit::{Edit, Editor};
 use crate::common::room_library;
+use crate::common::run::{Context, Run};
+use crate::common::values::room_and_two;
+use crate::common::view::View;
 use crate::error::Failure;
+use crate::join::JobKind;
 use crate::options::target::Target;
-use crate::options::{Options, RuleVerb};
+use crate::options::{Options, complete};
 use crate::print::output::Output;
 use crate::print::{colour, text};
 
-pub(crate) async fn run(options: &Options, verb: RuleVerb, output: Output) -> Result<(), Failure> {
-    let editor = async |room: Option<&str>| Editor::open(options, room, output).await;
-    let (args, change) = match verb {
-        RuleVerb::Kick(args) => (args, MemberChange::Kick),
-        RuleVerb::Ban(args) => (args, MemberChange::Ban),
-        RuleVerb::Unban(args) => (args, MemberChange::Unban),
-        RuleVerb::Vote { room, entry } => {
-            return editor(room.word()).await?.vote(entry.map(EntryId)).await;
-        }
-        RuleVerb::Close { room } => {
-            return Editor::of(options, Target::find_exactly(options, &room).await?, output)
-                .close()
-                .await;
-        }
-        RuleVerb::Room { words } if words.len() < 2 => {
-            return show(options, words.first(), output).await;
-        }
-        RuleVerb::Room { words } => {
-            let (room, name, value) = room_and_two(&words);
-            if name == open_sources::NAME {
-                return open_sources::set(options, room, value, output).await;
-            }
-            if library::NAMES.contains(&name) {
-                return library::set(options, room, name, value, output).await;
-            }
-            let setting =
-                Setting::parse(name, value).map_err(|error| Failure::Usage(error.to_string()))?;
-            return editor(room).await?.configure(setting).await;
-        }
-        RuleVerb::Role { words } => {
-            let (room, person, role) = room_and_two(&words);
-            let wrong = || {
-                Failure::Usage(format!("'{role}' is not a role; use listener, guest, dj or owner"))
-            };
-            let role = Role::parse(role).ok_or_else(wrong)?;
-            return change_member(options, room, person, MemberChange::Role(role), output).await;
-        }
-        RuleVerb::Note { words } => {
-            let (room, entry, text) = room_and_two(&words);
-            let wrong = |_| {
-                Failure::Usage(format!(
-                    "'{entry}' is not an entry; give its number, and the note in quotes"
-                ))
-            };
-            let entry = EntryId(entry.parse().map_err(wrong)?);
-            return editor(room).await?.note(entry, text.trim()).await;
-        }
-    };
-    change_member(options, args.room.word(), &args.person, change, output).await
+/// Show a room's settings and members, or change a setting
+#[derive(Args, Debug)]
+#[command(
+    override_usage = "jam room [OPTIONS] [ROOM] [SETTING VALUE]",
+    after_help = "Examples:\n  jam room\n  jam room fair-turns on\n  jam room waiting 3\n  jam room explicit off\n  jam room open-sources Vinyl,Tapes     or none\n  jam room \"Friday night\" access listed"
+)]
+pub(crate) struct RoomSettingsArgs {
+    /// A setting and its new value. A room may come before them
+    #[arg(value_name = "WORD", num_args = 0..=3, add = complete::rooms())]
+    pub words: Vec<String>,
 }
 
-async fn change_member(
-    options: &Options,
-    room: Option<&str>,
-    person: &str,
-    change: MemberChange,
-    output: Output,
-) -> Result<(), Failure> {
-    let changed = Editor::open(options, room, output).await?.change_member(person, change).await?;
-    if change == MemberChange::Ban {
-        Box::pin(ban::report(options, &changed.room, &changed.reply, changed.json, &changed.done))
-            .await;
-    } else {
-        output.show(|| changed.json, || changed.done);
+impl Run for RoomSettingsArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        if self.words.len() < 2 {
+            return show(options, self.words.first(), output).await;
+        }
+
+        let (room, name, value) = room_and_two(&self.words);
+        if name == open_sources::NAME {
+            return open_sources::set(options, room, value, output).await;
+        }
+        if library::NAMES.contains(&name) {
+            return library::set(options, room, name, value, output).await;
+        }
+
+        let setting =
+            Setting::parse(name, value).map_err(|error| Failure::Usage(error.to_string()))?;
+        let mut editor = Editor::open(options, room, output).await?;
+        configure(&mut editor, setting).await
     }
-    Ok(())
+
+    fn changes_something(&self) -> bool {
+        self.words.len() > 1
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
 }
 
-fn room_and_two(words: &[String]) -> (Option<&str>, &str, &str) {
-    let (room, [one, other]) = words.split_last_chunk().expect("the command line has two words");
-    (room.first().map(String::as_str), one, other)
+async fn configure(editor: &mut Editor<'_>, setting: Setting) -> Result<(), Failure> {
+    let done = text::configured(setting);
+    editor.edit(&done, &done, |_| Edit::new(Command::Configure(setting), &done)).await
 }
 
-/// `jam room`
 async fn show(options: &Options, room: Option<&String>, output: Output) -> Result<(), Failure> {
     let mut target = Target::find(options, room.map(String::as_str)).await?;
     let view = View::of(&mut target).await?;

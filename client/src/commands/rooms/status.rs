@@ -1,187 +1,79 @@
-//! Making rooms and looking at them.
+//! `jam status`
 
 mod live;
 
-use std::cmp::Reverse;
-
-use jam_proto::error_code::ErrorCode;
+use clap::Args;
 use jam_proto::event::Repeat;
-use jam_proto::ids::{RoomCode, check_room_name};
 use jam_proto::place;
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1 as wire;
 use serde_json::{Value, json};
 
-use crate::commands::View;
-use crate::common::edit;
-use crate::common::look::{SHOW_STALE, tell_age, unanswered, with_age};
+use crate::common::look::{LookArgs, tell_age, with_age};
 use crate::common::order::read;
 use crate::common::order::show::Shown;
 use crate::common::remarks::Remarks;
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
 use crate::error::Failure;
-use crate::net::session::Session;
+use crate::join::JobKind;
 use crate::options::target::Target;
-use crate::options::{Options, RoomsArgs, StatusArgs};
 use crate::print::fields::{StatusField, repeat_name};
 use crate::print::live::LiveDetails;
-use crate::print::output::Output;
 use crate::print::speakers::one_each;
+use crate::print::template::Template;
 use crate::print::{colour, text};
 
-/// How often a code may turn out to be taken before something else must be wrong: codes have 59 random bits.
-const CODES_TRIED: u32 = 3;
+/// Show the current song, the next songs, and the listeners
+#[derive(Args, Debug, Clone)]
+#[command(
+    after_help = "Examples:\n  jam status\n  jam status \"Friday night\"\n  jam status --stale\n  jam status --format '{state}: {song}, {position} of {length}'"
+)]
+pub struct StatusArgs {
+    /// Which room, and whom to ask
+    #[command(flatten)]
+    pub look: LookArgs,
+    /// An output template, such as '{song} at {position}'; an unknown field lists the valid ones
+    #[arg(long, value_name = "LINE", value_parser = Template::<StatusField>::parse)]
+    pub format: Option<Template<StatusField>>,
+}
 
-pub(crate) async fn create(options: &Options, name: &str, output: Output) -> Result<(), Failure> {
-    check_room_name(name)?;
-    let mut cluster = options.find().await?;
-    let mut session = Session::claim(
-        cluster.dialer().world(),
-        &options.state_dir()?,
-        cluster.id(),
-        &options.user()?,
-        &format!("create {name}"),
-    )?;
-    let command = wire::Command {
-        kind: Some(wire::command::Kind::Create(wire::CreateRoom { name: name.to_owned() })),
-    };
-    let made = async {
-        // A command line that was left unfinished keeps the code that it had drawn.
-        if let Some(settled) = session.resume(&mut cluster, "create").await? {
-            return Ok(settled);
-        }
-        let mut tries_left = CODES_TRIED;
-        loop {
-            let code = RoomCode::from_random(rand::random());
-            tries_left -= 1;
-            match session.submit(&mut cluster, "create", &code, command.clone()).await {
-                Err(failure) if failure.code() == ErrorCode::RoomExists && tries_left > 0 => {}
-                other => return other,
+impl Run for StatusArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        let mut target = Target::find(options, self.look.room.word()).await?;
+        let view = View::asked_at(&mut target, &self.look, output).await?;
+        let is_stale = self.look.stale;
+        let stale_ms = view.reply.stale_ms;
+        tell_age(output, is_stale, stale_ms);
+        let details = live::details(&mut target, &view).await;
+        match &self.format {
+            Some(format) => output.line(format.fill(|field| {
+                live::field(&view, &details, field).unwrap_or_else(|| status_field(&view, field))
+            })),
+            None => {
+                let order = read::queued(options, &mut target, &view).await;
+                if order.as_ref().is_some_and(|order| order.missed_times > 0) {
+                    output.warn(text::MISSED_TIME);
+                }
+                output.show(
+                    || with_age(status_json(&view, order.as_ref(), &details), is_stale, stale_ms),
+                    || colour::lines(&status_text(&view, order.as_ref(), &details), true),
+                );
             }
         }
-    };
-    let made = made.await;
-    let made = edit::finish(session, made)?;
-    Target::new(options, cluster, made.room.clone()).used(Some(name));
-    output.show(
-        || json!({"room": made.room.as_str(), "name": name}),
-        || made.room.as_str().to_owned(),
-    );
-    Ok(())
-}
-
-pub(crate) async fn list(
-    options: &Options,
-    args: &RoomsArgs,
-    output: Output,
-) -> Result<(), Failure> {
-    let mut cluster = options.find().await?;
-    let listed = cluster.ask("the rooms", async |door, _| match args.stale {
-        true => door.rooms().stale_rooms(wire::ListRoomsRequest {}).await,
-        false => door.rooms().list_rooms(wire::ListRoomsRequest {}).await,
-    });
-    let listed = listed.await.map_err(|failure| unanswered(failure, SHOW_STALE))?;
-    let wire::ListRoomsReply { mut rooms, stale_ms } = listed;
-    tell_age(output, args.stale, stale_ms);
-    let all = rooms.len();
-    if let Some(word) = args.word.as_ref().map(|word| word.to_lowercase()) {
-        let matches = |room: &wire::RoomSummary| {
-            room.name.to_lowercase().contains(&word) || room.code.to_lowercase().starts_with(&word)
-        };
-        // A person who types `jam rooms list` means all, unless a room has that word.
-        if word != "list" || output.is_json() || rooms.iter().any(matches) {
-            rooms.retain(matches);
-        }
+        Ok(())
     }
-    // Where people are comes first, then where music plays, then where some waits.
-    rooms.sort_by_key(|room| Reverse((room.listeners, room.playing, room.entries)));
-    let found = rooms.len();
-    rooms.truncate(args.limit.unwrap_or(usize::MAX));
-    if output.is_json() {
-        for room in &rooms {
-            output.show(|| with_age(room_json(room), args.stale, stale_ms), String::new);
-        }
-        return Ok(());
-    }
-    match (all, found) {
-        (0, _) => output.remark("no rooms yet; `jam create NAME` makes one"),
-        (_, 0) => output.remark("no room matches; `jam rooms` lists all"),
-        _ => output.show(|| Value::Null, || colour::lines(&room_table(&rooms), true)),
-    }
-    if rooms.len() < found {
-        output.remark(&format!("and {} more", found - rooms.len()));
-    }
-    Ok(())
-}
 
-fn room_table(rooms: &[wire::RoomSummary]) -> String {
-    let header = ["CODE", "NAME", "", "SONGS", "LISTENING", ""].map(str::to_owned).to_vec();
-    let rows = rooms.iter().map(|room| {
-        let state = if room.playing { "playing" } else { "paused" };
-        vec![
-            room.code.clone(),
-            text::clean(&room.name),
-            state.to_owned(),
-            room.entries.to_string(),
-            room.listeners.to_string(),
-            room.expires_in_secs.map(text::expiry).unwrap_or_default(),
-        ]
-    });
-    text::table(&std::iter::once(header).chain(rows).collect::<Vec<_>>())
-}
-
-fn room_json(room: &wire::RoomSummary) -> Value {
-    json!({
-        "room": room.code,
-        "name": room.name,
-        "playing": room.playing,
-        "entries": room.entries,
-        "listeners": room.listeners,
-        "expires_in_secs": room.expires_in_secs,
-    })
-}
-
-/// `jam use`: makes a room the default, or says which one is.
-pub(crate) async fn set_default(
-    options: &Options,
-    room: Option<&str>,
-    output: Output,
-) -> Result<(), Failure> {
-    let view = View::by_any_node(&mut Target::find(options, room).await?).await?;
-    let (code, name) = (view.room.code(), view.room.name());
-    output.show(
-        || json!({"room": code.as_str(), "name": name}),
-        || format!("the default room is {} ({code})", text::clean(name)),
-    );
-    Ok(())
-}
-
-pub(crate) async fn status(
-    options: &Options,
-    args: &StatusArgs,
-    output: Output,
-) -> Result<(), Failure> {
-    let mut target = Target::find(options, args.look.room.word()).await?;
-    let view = View::asked_at(&mut target, &args.look, output).await?;
-    let is_stale = args.look.stale;
-    let stale_ms = view.reply.stale_ms;
-    tell_age(output, is_stale, stale_ms);
-    let details = live::details(&mut target, &view).await;
-    match &args.format {
-        Some(format) => output.line(format.fill(|field| {
-            live::field(&view, &details, field).unwrap_or_else(|| status_field(&view, field))
-        })),
-        None => {
-            let order = read::queued(options, &mut target, &view).await;
-            if order.as_ref().is_some_and(|order| order.missed_times > 0) {
-                output.warn(text::MISSED_TIME);
-            }
-            output.show(
-                || with_age(status_json(&view, order.as_ref(), &details), is_stale, stale_ms),
-                || colour::lines(&status_text(&view, order.as_ref(), &details), true),
-            );
-        }
+    fn changes_something(&self) -> bool {
+        false
     }
-    Ok(())
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
 }
 
 /// What `--format` says of a room. Without a current song, its fields are empty.

@@ -1,10 +1,16 @@
 //! `jam wait`: until something happens in a room.
 
+pub(crate) mod awaited;
+
+use std::ffi::OsStr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use clap::Args;
+use clap_complete::engine::{ArgValueCompleter, CompletionCandidate};
 use futures_util::FutureExt;
+use jam_cli::time_span;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::{Entry, Event, EventKind};
 use jam_proto::room::Room;
@@ -13,15 +19,16 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-use crate::commands::View;
-use crate::common::view::entry_json;
+use self::awaited::Awaited;
+use crate::common::run::{Context, Run};
+use crate::common::view::{View, entry_json};
 use crate::error::Failure;
 use crate::join::{event_json, event_text};
 use crate::listener::follow::{FollowConfig, Follower, Way};
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::{News, Reporter};
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{Awaited, Options, WaitArgs};
 use crate::print::output::Output;
 use crate::print::text;
 
@@ -31,11 +38,34 @@ const MARGIN: Duration = Duration::from_millis(20);
 /// For programs, and in words.
 type Told = (Value, String);
 
-pub(crate) async fn wait(
-    options: &Options,
-    args: &WaitArgs,
-    output: Output,
-) -> Result<(), Failure> {
+/// Wait until something happens in the room, and print it
+#[derive(Args, Debug, Clone)]
+#[command(
+    override_usage = "jam wait [OPTIONS] [ROOM] [EVENT]...",
+    after_help = "Examples:\n  jam wait\n  jam wait song && jam status\n  jam wait ABCD-EFGH-JKMN player queue --for 10m\n\nEvents:\n  song    another song begins\n  player  somebody plays, pauses, skips, votes, seeks or goes back\n  queue   songs are added, moved, shuffled or removed\n  room    its name, a setting, a member or its repeat mode changes, or it is closed"
+)]
+pub struct WaitArgs {
+    /// What to wait for: song, player, queue or room [default: any of them]. A room may come before them
+    #[arg(value_name = "EVENT", add = events())]
+    pub words: Vec<String>,
+    /// Give up after this time, such as 90, 20s or 1h30m
+    #[arg(long = "for", value_name = "TIME", value_parser = time_span)]
+    pub stay: Option<Duration>,
+}
+
+impl Run for WaitArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+        wait(options, &self, output).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+}
+
+async fn wait(options: &Options, args: &WaitArgs, output: Output) -> Result<(), Failure> {
     let until = args.stay.map(|stay| Instant::now() + stay);
     let is_event = |word: &String| Awaited::parse(word).is_ok();
     let (mut target, words) = Target::find_in(options, &args.words, is_event).await?;
@@ -193,4 +223,15 @@ impl RoughClock {
         let ahead_ns = time.since(self.told).as_nanos().max(0).unsigned_abs();
         self.at + Duration::from_nanos(ahead_ns)
     }
+}
+
+/// Completes what can be waited for.
+fn events() -> ArgValueCompleter {
+    ArgValueCompleter::new(|begun: &OsStr| {
+        let fits = |name: &str| begun.to_str().is_some_and(|begun| name.starts_with(begun));
+        let known = Awaited::ALL.into_iter().filter(|(name, ..)| fits(name));
+        known
+            .map(|(name, _, about)| CompletionCandidate::new(name).help(Some(about.into())))
+            .collect::<Vec<_>>()
+    })
 }

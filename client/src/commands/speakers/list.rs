@@ -3,7 +3,7 @@
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{self as wire, Speaker, SpeakerList};
 
-use crate::commands::plays::show_rows;
+use crate::common::table::show_rows;
 use crate::error::Failure;
 use crate::listener::speaker::request_id;
 use crate::net::connection::ClusterConnection;

@@ -17,7 +17,8 @@ use crate::join::screen::{self, Screen};
 use crate::join::sync::Sync;
 use crate::join::volume::Volume;
 use crate::listener::ListenerSnapshot;
-use crate::options::{JoinArgs, SeekTo};
+use crate::options::SeekTo;
+use crate::options::player_args::PlayerArgs;
 use crate::print::output::{Output, error_json};
 
 const TICK: Duration = Duration::from_millis(200);
@@ -25,7 +26,7 @@ const TICK: Duration = Duration::from_millis(200);
 /// Returns when the user quits or the queue ends. Cancel safe.
 pub(in crate::join) async fn run(
     offline: &mut OfflinePlayer,
-    args: &JoinArgs,
+    args: &PlayerArgs,
     output: Output,
 ) -> Result<(), Failure> {
     let mut screen = Screen::open(output, args.headless);

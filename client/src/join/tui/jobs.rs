@@ -10,14 +10,13 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::error::Failure;
-use crate::join::controls::Run;
-use crate::options::{AnyVerb, Options, PersonVerb, Verb};
+use crate::join::{Job, JobKind};
+use crate::options::Options;
 use crate::print::output::Capture;
 
 /// The commands that run. They are called off when this is dropped.
 pub(super) struct Jobs {
     options: Options,
-    run: Run,
     running: JoinSet<Option<Ended>>,
     captures: Vec<Weak<Capture>>,
     alive: watch::Sender<()>,
@@ -49,24 +48,22 @@ pub(super) struct Upload {
 
 impl Jobs {
     /// Commands that name no room are for this one.
-    pub fn new(options: &Options, room: &RoomCode, run: Run) -> Self {
+    pub fn new(options: &Options, room: &RoomCode) -> Self {
         let default_room = Some(room.to_string());
         let options = Options { default_room, is_room_typed: false, ..options.clone() };
         let (running, captures, alive) = Default::default();
-        Self { options, run, running, captures, alive }
+        Self { options, running, captures, alive }
     }
 
-    pub fn start(&mut self, verb: AnyVerb) {
-        let purpose = match &verb {
-            AnyVerb::Core(Verb::Person(PersonVerb::Invite(_))) => Purpose::Invite,
-            AnyVerb::AddItems(args) if !args.dry_run => Purpose::Edit,
-            AnyVerb::Core(Verb::Add(args)) if !args.dry_run => Purpose::Edit,
-            AnyVerb::Core(Verb::Clear(_)) => Purpose::Edit,
+    pub fn start(&mut self, job: Job) {
+        let purpose = match job.kind {
+            JobKind::Invite => Purpose::Invite,
+            JobKind::AddFiles | JobKind::AddItems | JobKind::Clear => Purpose::Edit,
             _ => Purpose::Other,
         };
         let options = Options { quiet: purpose == Purpose::Invite, ..self.options.clone() };
-        let (run, mut alive, capture) =
-            (self.run, self.alive.subscribe(), Arc::<Capture>::default());
+        let mut alive = self.alive.subscribe();
+        let capture = Arc::<Capture>::default();
         self.captures.retain(|capture| capture.strong_count() > 0);
         self.captures.push(Arc::downgrade(&capture));
         self.running.spawn_blocking(move || {
@@ -74,7 +71,7 @@ impl Jobs {
                 tokio::select! {
                     biased;
                     _ = alive.changed() => None,
-                    result = capture.clone().of(run(&options, verb)) => {
+                    result = capture.clone().of((job.run)(&options)) => {
                         Some(Ended { purpose, lines: capture.take_lines(), result })
                     }
                 }

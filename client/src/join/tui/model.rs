@@ -47,16 +47,16 @@ use crate::join::notices::event_text;
 use crate::join::order::{OrderNotices, origin};
 use crate::join::sync::Sync;
 use crate::join::volume::Volume;
+use crate::join::{CommandLine, Job};
 use crate::listener::ListenerSnapshot;
 use crate::net::news::{News, Unheard};
-use crate::options::AnyVerb;
 use crate::print::live::{LiveDetails, ShownLive};
 use crate::print::text;
 
 /// What the model wants done.
 #[derive(Debug)]
 pub(super) enum Effect {
-    Run(Box<AnyVerb>),
+    Run(Job),
     ListSongs(Arc<Room>),
     ReadFolder(PathBuf),
     Redraw,
@@ -103,6 +103,7 @@ pub(super) struct Model {
     pub user: Author,
     /// It plays downloads, without a node.
     pub is_offline: bool,
+    command_line: CommandLine,
     pub keymap: Keymap,
     pub theme: Theme,
     pub look: ListenerSnapshot,
@@ -155,11 +156,13 @@ impl Model {
         volume: Volume,
         folder: PathBuf,
         look: ListenerSnapshot,
+        command_line: CommandLine,
     ) -> Self {
         Self {
             edits: Edits::new(user.clone()),
             user,
             is_offline: false,
+            command_line,
             keymap,
             theme,
             look,

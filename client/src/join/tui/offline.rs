@@ -14,12 +14,12 @@ use super::library::Item;
 use super::model::{Effect, Model};
 use super::{BUSY_PAUSE, Settings, draw, wanted};
 use crate::error::Failure;
-use crate::join::keys;
 use crate::join::offline::OfflinePlayer;
 use crate::join::screen::{self, Frame, Screen};
 use crate::join::volume::Volume;
+use crate::join::{CommandLine, keys};
 use crate::net::news::News;
-use crate::options::JoinArgs;
+use crate::options::player_args::PlayerArgs;
 use crate::print::output::Output;
 
 const TICK: Duration = Duration::from_millis(250);
@@ -27,10 +27,11 @@ const TICK: Duration = Duration::from_millis(250);
 /// Returns when the user quits. Cancel safe.
 pub(in crate::join) async fn run(
     offline: &mut OfflinePlayer,
-    args: &JoinArgs,
+    args: &PlayerArgs,
+    line: CommandLine,
     output: Output,
 ) -> Result<(), Failure> {
-    let mut model = new_model(offline, args)?;
+    let mut model = new_model(offline, args, line)?;
     let mut desktop = Desktop::new(!args.no_media_keys, args.notify);
     let (mut screen, mut is_fresh) = (Screen::open_full(output), true);
     let mut events = keys::read(true, wanted, || None);
@@ -71,10 +72,14 @@ pub(in crate::join) async fn run(
     }
 }
 
-fn new_model(offline: &OfflinePlayer, args: &JoinArgs) -> Result<Model, Failure> {
+fn new_model(
+    offline: &OfflinePlayer,
+    args: &PlayerArgs,
+    line: CommandLine,
+) -> Result<Model, Failure> {
     let (Settings { keymap, theme }, volume) = (Settings::read(args)?, Volume::new(args.volume));
     let mut model =
-        Model::new(offline.user.clone(), keymap, theme, volume, "/".into(), offline.look());
+        Model::new(offline.user.clone(), keymap, theme, volume, "/".into(), offline.look(), line);
     model.is_offline = true;
     let songs = offline.downloaded.songs.values();
     let mut items: Vec<Item> = songs.map(|it| Item::song(it.song.clone())).collect();

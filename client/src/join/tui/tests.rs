@@ -29,6 +29,7 @@ use super::keymap::Keymap;
 use super::model::Model;
 use super::theme::{Depth, Theme};
 use crate::audio::{ClockStanding, ClockView, PlayerState, PlayerStatus};
+use crate::command_line::screen::COMMANDS;
 use crate::join::volume::Volume;
 use crate::listener::ListenerSnapshot;
 use crate::listener::follow::Followed;
@@ -54,7 +55,8 @@ impl Scene {
         let keymap = Keymap::new(&BTreeMap::new()).expect("the defaults");
         let theme = Theme::named("calm", &BTreeMap::new(), Depth::Sixteen).expect("built in");
         let (volume, look) = (Volume::new(80), look(&room, 0));
-        let model = Model::new("ann".into(), keymap, theme, volume, "/music".into(), look);
+        let model =
+            Model::new("ann".into(), keymap, theme, volume, "/music".into(), look, COMMANDS.line);
         let mut scene = Self { model, room, now_ns: 0, songs: BTreeMap::new() };
         for title in titles {
             let song = song(title);

@@ -11,12 +11,12 @@ use jam_backup::{BackupError, Flaw};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::BackupHead;
 
+use super::args::BackupPlace;
 use super::attachments::SHARED_SONGS;
 use super::encryption::{SecretKeys, is_encrypted, needs_key};
 use super::listing::{backups_in, folders_in, modified};
 use super::unfinished;
 use crate::error::Failure;
-use crate::options::BackupPlace;
 use crate::print::{dates, text};
 
 /// The backup to restore.

@@ -7,13 +7,14 @@ use jam_backup::{Contents, SequentialWriter, State};
 use jam_proto::error_code::ErrorCode;
 use jam_world::system;
 
+use super::args::BackupPlace;
 use super::attachments::count_required;
 use super::encryption::{PublicKey, STORE_REFUSAL, at};
 use super::expect_all;
 use crate::commands::cluster::download;
 use crate::error::Failure;
 use crate::net::connection::ClusterConnection;
-use crate::options::{BackupPlace, Options};
+use crate::options::Options;
 use crate::print::text;
 
 pub(super) fn expect_new_file(to: &BackupPlace) -> Result<(), Failure> {

@@ -228,10 +228,10 @@ mod tests {
     use jam_proto::shard::Shard;
 
     use super::*;
+    use crate::commands::cluster::backup::args::BackupPlace;
     use crate::commands::cluster::backup::choice::choose;
     use crate::commands::cluster::backup::encryption::SecretKeys;
     use crate::commands::cluster::backup::encryption::test_keys::PUBLIC;
-    use crate::options::BackupPlace;
 
     fn mirror(home: &Path) -> Mirror {
         Mirror {

@@ -9,10 +9,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::commands::cluster::backup::encryption::{PublicKey, STORE_REFUSAL};
+use crate::commands::host::args::HostArgs;
 use crate::commands::host::banner;
 use crate::commands::host::folder::unusable;
 use crate::error::Failure;
-use crate::options::{HostArgs, Options};
+use crate::options::Options;
 use crate::print::text;
 
 /// In the data folder. The node reads it for the operator's page.

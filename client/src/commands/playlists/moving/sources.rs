@@ -10,9 +10,9 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{ImportedRecord, ListedSong};
 use jam_subsonic::client::{self as subsonic, Account, Client, Listing, Named, Personal};
 
+use super::MoveInArgs;
 use crate::commands::playlists::import::{listed, read_file};
 use crate::error::Failure;
-use crate::options::MoveInArgs;
 use crate::print::output::Output;
 use crate::print::text;
 

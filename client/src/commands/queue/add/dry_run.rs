@@ -3,10 +3,10 @@
 use jam_proto::wire::v1 as wire;
 use serde_json::json;
 
-use crate::commands::queue::export::item_at;
 use crate::common::catalog::Catalog;
 use crate::common::file_failures::tell_failed;
 use crate::common::hosted::Hosted;
+use crate::common::locations::item_at;
 use crate::error::Failure;
 use crate::options::Options;
 use crate::options::target::Target;

@@ -1,11 +1,10 @@
-//! `jam add`: songs to the cluster, and into a room's queue.
+//! Uploads files, and queues them.
 
 mod album;
 mod copies;
 mod downloads;
 mod queued;
 
-use std::io;
 use std::path::{Path, PathBuf};
 
 use jam_proto::command::Command;
@@ -22,23 +21,22 @@ use rand::seq::SliceRandom;
 use self::album::{Albums, Survey};
 use self::downloads::Downloads;
 use self::queued::{Queued, QueuedTrack};
-use super::words::{self, Meaning, search_advice};
-use super::{dry_run, items, wildcards};
-use crate::commands::View;
-use crate::commands::queue::export::item_at;
+use super::dry_run;
+use crate::common::add_items::AddItems;
 use crate::common::edit::claim;
 use crate::common::file_failures::{ends_all, tell_failed, tell_skipped};
 use crate::common::hosted::{self, Hosted};
+use crate::common::locations::item_at;
 use crate::common::once::RequestId;
 use crate::common::order::show::tell_wait;
 use crate::common::progress::{Progress, SongBar};
 use crate::common::room_library;
+use crate::common::view::View;
 use crate::error::Failure;
 use crate::net::session::Session;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{AddItems, Options};
 use crate::print::output::Output;
-use crate::print::text;
 use crate::songs::order::Plan;
 use crate::songs::playlist;
 use crate::songs::prepare::{Prepared, Preparer};
@@ -67,46 +65,7 @@ enum Song<'a> {
     Item(ItemId),
 }
 
-pub(crate) async fn add(
-    options: &Options,
-    mut args: AddItems,
-    output: Output,
-) -> Result<(), Failure> {
-    let words = std::mem::take(&mut args.words);
-    if words.is_empty() {
-        let target = Target::find(options, args.room.as_deref()).await?;
-        return items::add(options, target, &args, output).await;
-    }
-    let (target, words) = Target::find_in(options, &words, |word| word.exists()).await?;
-    if words.is_empty() {
-        return Err(Failure::Usage("say which files, folders or songs to add".into()));
-    }
-    add_to(options, target, words, args, output).await
-}
-
-/// Adds what `words` stand for, with the flags of `args`.
-pub(crate) async fn add_to(
-    options: &Options,
-    target: Target,
-    words: &[PathBuf],
-    mut args: AddItems,
-    output: Output,
-) -> Result<(), Failure> {
-    let words = &if cfg!(windows) { wildcards::expand(words) } else { words.to_vec() };
-    match Meaning::of(words) {
-        Meaning::Files => return add_files(options, target, words, &args, output).await,
-        Meaning::Ids => args.flags.item = words::texts(words),
-        Meaning::Search if options.may_guess() => args.flags.find = words::texts(words),
-        Meaning::Search => {
-            let why = format!("there is no such file; {}", search_advice(words, args.flags.now));
-            let what = format!("can't read {}", text::path(&words[0]));
-            return Err(Failure::local(what, io::Error::new(io::ErrorKind::NotFound, why)));
-        }
-    }
-    items::add(options, target, &args, output).await
-}
-
-async fn add_files(
+pub(super) async fn add_files(
     options: &Options,
     mut target: Target,
     files: &[PathBuf],

@@ -8,12 +8,12 @@ use serde_json::json;
 
 use self::decade_songs::DecadeSongs;
 use crate::commands::podcasts::Episodes;
-use crate::commands::stations;
+use crate::common::add_items::AddItems;
 use crate::common::catalog::Catalog;
-use crate::common::room_library;
+use crate::common::{room_library, stations};
 use crate::error::Failure;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{AddItems, Options};
 use crate::print::output::Output;
 use crate::print::text;
 

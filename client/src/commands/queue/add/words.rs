@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use jam_proto::playlists::LIKES;
 
-use crate::commands::stations;
 use crate::common::catalog::is_id;
+use crate::common::stations;
 use crate::print::text;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

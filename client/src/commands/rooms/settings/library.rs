@@ -3,11 +3,11 @@
 use jam_proto::wire::v1::{ChangeRoomRequest, RoomLibrary};
 use serde_json::json;
 
-use crate::commands::library::regions;
+use crate::commands::library::regions::{self, RegionArgs};
 use crate::common::room_library;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{Options, RegionArgs};
 use crate::print::output::Output;
 
 const GUESTS_SEARCH: &str = "guests-search";

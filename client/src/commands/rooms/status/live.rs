@@ -5,7 +5,7 @@ use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::live_client::LiveClient;
 use serde_json::{Value, json};
 
-use crate::commands::View;
+use crate::common::view::View;
 use crate::options::target::Target;
 use crate::print::fields::{EntryField, StatusField};
 use crate::print::live::{LiveDetails, ShownLive, outdated, upgrade_advice};

@@ -13,7 +13,6 @@ use crate::join::tui::library::Content;
 use crate::join::tui::messages::Tone;
 use crate::join::tui::recommended::Recommended;
 use crate::join::tui::shelf::Shelf;
-use crate::options::{AddArgs, AddItems, AnyVerb, Verb};
 
 /// Lines that an overlay scrolls by a page.
 const PAGE_LINES: usize = 10;
@@ -206,22 +205,22 @@ impl Model {
         if let Err(why) = self.edits.expect_right(&any, self.at()) {
             return self.tell(Tone::Refused, why);
         }
-        let (mut edits, mut words) = (Vec::new(), Vec::new());
-        let mut items = AddItems { next, ..AddItems::default() };
+        let mut edits = Vec::new();
+        let mut ids = Vec::new();
+        let mut paths = Vec::new();
         for content in self.library.picker_mut().take_chosen() {
             match content {
                 Content::Song(song) => edits.push(Edit::add(&song, next)),
-                Content::Row(row) | Content::Entry(_, row) => items.flags.item.push(row.id.clone()),
+                Content::Row(row) | Content::Entry(_, row) => ids.push(row.id.clone()),
                 Content::Shelf(_) => self.tell(Tone::Refused, "open this list, and add from there"),
-                Content::File(path) | Content::Folder(path) => words.push(path),
+                Content::File(path) | Content::Folder(path) => paths.push(path),
             }
         }
-        if !items.flags.item.is_empty() {
-            self.start_job(Box::new(AnyVerb::AddItems(items)));
+        if !ids.is_empty() {
+            self.start_job((self.command_line.add_items)(ids, next));
         }
-        if !words.is_empty() {
-            let add = Verb::Add(AddArgs { words, next, dry_run: false });
-            return self.start_job(Box::new(AnyVerb::Core(add)));
+        if !paths.is_empty() {
+            return self.start_job((self.command_line.add_files)(paths, next));
         }
         if next {
             // Each goes right behind the current song.

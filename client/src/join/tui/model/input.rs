@@ -5,8 +5,8 @@ use tui_input::Input;
 use tui_input::backend::crossterm::EventHandler;
 
 use super::{Effect, Model, Overlay, Page, Prompt};
+use crate::join::Asked;
 use crate::join::tui::action::{Action, Motion, View};
-use crate::join::tui::command_line::{self, Asked};
 use crate::join::tui::keymap::{self, INTERRUPT};
 use crate::join::tui::messages::Tone;
 use crate::print::text;
@@ -89,7 +89,7 @@ impl Model {
                 }
             }
             KeyCode::Tab if !prompt.is_search => {
-                let (line, candidates) = command_line::complete(prompt.input.value());
+                let (line, candidates) = (self.command_line.complete)(prompt.input.value());
                 prompt.input = Input::new(line);
                 if candidates.len() > 1 {
                     self.tell(Tone::News, candidates.join("  "));
@@ -135,8 +135,8 @@ impl Model {
         if line.trim().is_empty() {
             return;
         }
-        match command_line::read(line) {
-            Ok(Asked::Run(verb)) => self.start_job(verb),
+        match (self.command_line.read)(line) {
+            Ok(Asked::Run(job)) => self.start_job(job),
             Ok(Asked::Help(help)) => {
                 self.open(Page::Text(help.lines().map(str::to_owned).collect()))
             }

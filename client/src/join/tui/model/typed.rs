@@ -5,15 +5,14 @@ use std::sync::Arc;
 use jam_proto::command::Command;
 use jam_proto::event::{Entry, Event, EventKind};
 use jam_proto::ids::EntryId;
-use jam_proto::order::RowId;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 
+use crate::join::JobKind;
 use crate::join::order::{LIST, OrderWindow};
 use crate::join::tui::order::changes::{Call, Change};
 use crate::join::tui::order::moves::back_ahead_of;
 use crate::join::tui::order::song_name;
-use crate::options::{AnyVerb, OrderVerb, RadioVerb, Verb};
 use crate::print::text;
 
 /// A command that changes something, and the room when it began.
@@ -24,7 +23,7 @@ pub(super) struct Typed {
     pub has_list: bool,
     /// The room's revision when it ended, as far as its events have arrived.
     pub revision: u64,
-    kind: Kind,
+    kind: JobKind,
     room: Option<Arc<Room>>,
     window: Option<Arc<OrderWindow>>,
     began: SharedTime,
@@ -38,56 +37,23 @@ pub(super) enum Reversal {
     Nothing,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    AddFiles,
-    AddItems,
-    Remove,
-    Seek,
-    Back,
-    /// Any other command whose events show all that it does.
-    Control,
-    Other,
-}
-
 impl Typed {
     pub fn new(
-        verb: &AnyVerb,
+        kind: JobKind,
         room: Option<Arc<Room>>,
         window: Option<Arc<OrderWindow>>,
         began: SharedTime,
     ) -> Self {
-        let kind = match verb {
-            AnyVerb::Core(Verb::Add(_)) => Kind::AddFiles,
-            AnyVerb::AddItems(_) | AnyVerb::Collection(_) => Kind::AddItems,
-            AnyVerb::Core(Verb::Play(args)) if names_songs(&args.words) => Kind::AddItems,
-            AnyVerb::Core(Verb::Remove { .. }) => Kind::Remove,
-            AnyVerb::Core(Verb::Seek { .. }) => Kind::Seek,
-            AnyVerb::Core(Verb::Back(_)) => Kind::Back,
-            AnyVerb::Core(
-                Verb::Play(_)
-                | Verb::Pause(_)
-                | Verb::Toggle(_)
-                | Verb::Skip { .. }
-                | Verb::Move(_)
-                | Verb::Clear(_)
-                | Verb::Repeat(_),
-            )
-            | AnyVerb::PlayItems(_)
-            | AnyVerb::Radio(RadioVerb::Mix(_))
-            | AnyVerb::Order(OrderVerb::Move(_)) => Kind::Control,
-            _ => Kind::Other,
-        };
         let revision = room.as_ref().map_or(0, |room| room.revision().0);
         Self { ended: None, has_list: false, revision, kind, room, window, began }
     }
 
     pub fn adds(&self) -> bool {
-        matches!(self.kind, Kind::AddFiles | Kind::AddItems)
+        matches!(self.kind, JobKind::AddFiles | JobKind::AddItems | JobKind::MayAdd)
     }
 
     pub fn removes(&self) -> bool {
-        self.kind == Kind::Remove
+        self.kind == JobKind::Remove
     }
 
     /// Events arrive after their command has ended, but they are stamped before that.
@@ -98,7 +64,7 @@ impl Typed {
     /// Whether this is the first window with another list than before the command.
     pub fn started(&self, window: &OrderWindow) -> bool {
         let is_new = self.window.as_ref().is_some_and(|before| !before.has_same_list(window));
-        is_new && !self.has_list && self.kind != Kind::Other
+        is_new && !self.has_list && self.kind != JobKind::Other
     }
 
     /// Whether the order had been read up to the room's last change when the command began.
@@ -109,7 +75,7 @@ impl Typed {
 
     /// `None`: the event cannot be reversed. `order` is as of the event, if the screen shows one.
     pub fn reversal(&self, event: &EventKind, order: Option<&OrderWindow>) -> Option<Reversal> {
-        let room = self.room.as_ref().filter(|_| self.kind != Kind::Other)?;
+        let room = self.room.as_ref().filter(|_| self.kind != JobKind::Other)?;
         let before = room.at(self.began);
         let current = before.entry.map(|entry| entry.id);
         let command = match *event {
@@ -124,7 +90,7 @@ impl Typed {
                 return self.window.is_some().then_some(Reversal::Change(undo));
             }
             EventKind::Skipped { .. } | EventKind::Jumped { .. } | EventKind::WentBack { .. }
-                if self.kind == Kind::Back =>
+                if self.kind == JobKind::Back =>
             {
                 return self.replay();
             }
@@ -137,7 +103,7 @@ impl Typed {
             }
             EventKind::Played if !self.adds() => Command::Pause { entry: current },
             EventKind::Paused { .. } => Command::Play { entry: current },
-            EventKind::Sought { entry, .. } if self.kind == Kind::Seek => {
+            EventKind::Sought { entry, .. } if self.kind == JobKind::Seek => {
                 Command::Seek { entry, position: before.position }
             }
             EventKind::RepeatChanged { .. } => Command::Repeat { repeat: room.repeat() },
@@ -157,7 +123,7 @@ impl Typed {
                 group(row.row.clone(), text::clean(&row.group_title))
             }
             // Its row has not been read, so it may be the first of an album.
-            Some(None) if self.kind == Kind::AddItems => {
+            Some(None) if matches!(self.kind, JobKind::AddItems | JobKind::MayAdd) => {
                 group(entry.id.to_string(), text::entry_song(entry))
             }
             _ => Reversal::Command(Command::Remove { entry: entry.id }),
@@ -190,9 +156,4 @@ impl Typed {
         let to = order.and_then(|order| order.row_of(entry));
         from.is_some_and(|row| row.section == LIST) && to.is_none_or(|row| row.section == LIST)
     }
-}
-
-/// Whether the words of `play` name songs that it has to add, and not a row of the queue.
-fn names_songs(words: &[String]) -> bool {
-    words.last().is_some_and(|word| word.parse::<u64>().is_err() && RowId::parse(word).is_none())
 }

@@ -11,7 +11,7 @@ use crate::join::order::OrderWindow;
 use crate::join::tui::edits::{Edit, STILL_PENDING};
 use crate::join::tui::messages::Tone;
 use crate::join::tui::order::changes::{Call, Change};
-use crate::options::{AnyVerb, PersonVerb, Verb};
+use crate::join::{Job, JobKind};
 
 const ELSEWHERE: &str = "the room was last changed in your name from outside this screen";
 const UNKNOWN_LIST: &str = "the list may have been started before that command";
@@ -76,11 +76,10 @@ impl Model {
     }
 
     /// Runs a command of `jam` beside the screen.
-    pub(super) fn start_job(&mut self, verb: Box<AnyVerb>) {
-        let is_invite = matches!(*verb, AnyVerb::Core(Verb::Person(PersonVerb::Invite(_))));
-        if verb.changes_something() && !is_invite {
+    pub(super) fn start_job(&mut self, job: Job) {
+        if job.changes_something && job.kind != JobKind::Invite {
             let window = self.order.window.clone();
-            let typed = Typed::new(&verb, self.look.room.clone(), window, self.at());
+            let typed = Typed::new(job.kind, self.look.room.clone(), window, self.at());
             let is_adding = self.last_edit.typed.as_ref().is_some_and(Typed::adds);
             let overlaps = typed.adds() && is_adding && self.last_edit.jobs > 0;
             self.forget_undo();
@@ -91,7 +90,7 @@ impl Model {
             }
         }
         self.last_edit.jobs += 1;
-        self.effects.push(Effect::Run(verb));
+        self.effects.push(Effect::Run(job));
     }
 
     /// Takes an event in the user's name that may not come from a key.

@@ -15,9 +15,9 @@ use jam_proto::time::Flicks;
 use tokio::time::Instant;
 
 use super::{Adding, Ready, Song};
-use crate::commands::View;
+use crate::common::add_items::AddItems;
+use crate::common::view::View;
 use crate::error::Failure;
-use crate::options::AddItems;
 use crate::songs::order::Plan;
 
 /// For an album that plays at once. It is enough to learn that the cluster has all of its songs.

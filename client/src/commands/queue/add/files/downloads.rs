@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
-use crate::commands::queue::export::item_at;
+use crate::common::locations::item_at;
 use crate::error::Failure;
 use crate::options::target::Target;
 use crate::print::output::Output;

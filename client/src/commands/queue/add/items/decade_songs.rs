@@ -4,14 +4,15 @@ use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::wire::v1::{Arrangement, ListRequest, Listing, QueueRequest};
 
+use crate::common::add_items::AddItems;
 use crate::common::catalog::{Catalog, PAGE_ROWS};
 use crate::common::decade::Decade;
 use crate::common::once::RequestId;
 use crate::common::order::show::tell_wait;
 use crate::common::room_library;
 use crate::error::Failure;
+use crate::options::Options;
 use crate::options::target::Target;
-use crate::options::{AddItems, Options};
 use crate::print::output::Output;
 use crate::print::rows;
 

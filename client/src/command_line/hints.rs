@@ -1,0 +1,105 @@
+//! Advice for command lines that people guess.
+
+use std::ffi::OsString;
+
+use clap::Command;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use jam_cli::Program;
+
+use crate::common::room_hint::for_argument;
+
+/// What other players and tools call our commands.
+pub(super) const SYNONYMS: jam_cli::Synonyms = &[
+    ("audiobook", &["podcast"]),
+    ("current", &["status"]),
+    ("delete", &["remove"]),
+    ("enqueue", &["add"]),
+    ("find", &["search"]),
+    ("idle", &["wait"]),
+    ("info", &["status"]),
+    ("insert", &["add"]),
+    ("link", &["invite"]),
+    ("list", &["queue", "rooms"]),
+    ("loop", &["repeat"]),
+    ("louder", &["volume +10"]),
+    ("mute", &["volume mute"]),
+    ("new", &["create"]),
+    ("now", &["status"]),
+    ("qr", &["invite"]),
+    ("quieter", &["volume -10"]),
+    ("random", &["shuffle"]),
+    ("recover", &["host --recover"]),
+    ("refresh", &["library scan", "podcast refresh"]),
+    ("request", &["add"]),
+    ("rescan", &["library scan"]),
+    ("restore", &["host --restore FILE"]),
+    ("resume", &["play"]),
+    ("share", &["invite"]),
+    ("show", &["status", "queue"]),
+    ("signin", &["login"]),
+    ("signup", &["register"]),
+    ("start", &["play"]),
+    ("stop", &["pause"]),
+    ("switch", &["use"]),
+    ("undo", &["clear --undo", "vote --undo", "upvote ENTRY --undo"]),
+    ("unmute", &["volume unmute"]),
+    ("unpause", &["play"]),
+    ("upload", &["add"]),
+    ("url", &["invite"]),
+    ("users", &["people"]),
+];
+
+const DOMAIN: &str = "--domain is a flag of jamd; for friends on the internet, run \
+                      `jamd --domain NAME --data DIR --music DIR` instead of `jam host`";
+
+/// What is wrong with a command line, and what to type instead. `line` begins with the program's name.
+pub(crate) fn complaint(
+    program: &Program,
+    error: &clap::Error,
+    jam: &Command,
+    line: &[OsString],
+) -> String {
+    advice(error, jam, line)
+        .unwrap_or_else(|| program.complaint_about(error, jam, line.iter().cloned()))
+}
+
+fn advice(error: &clap::Error, jam: &Command, line: &[OsString]) -> Option<String> {
+    let mut words = line.iter().skip(1).filter_map(|word| word.to_str());
+    let command = words.find_map(|word| jam.find_subcommand(word)).map(Command::get_name);
+    let first = words.next().unwrap_or_default();
+    if let Some(ContextValue::String(word)) = error.get(ContextKind::InvalidSubcommand) {
+        return for_unknown_command(word).map(str::to_owned);
+    }
+    match (error.kind(), error.get(ContextKind::InvalidArg)?) {
+        (_, ContextValue::String(flag)) if flag == "--domain" => Some(DOMAIN.to_owned()),
+        (ErrorKind::UnknownArgument, ContextValue::String(word)) => {
+            if let Some(advice) = for_argument(command?, first).filter(|_| command == Some("queue"))
+            {
+                return Some(format!("unexpected argument '{first}'; {advice}"));
+            }
+            let is_title = matches!(command?, "move" | "upvote") && !word.starts_with('-');
+            is_title.then(|| {
+                format!("unexpected argument '{word}'; put a title of several words in quotes")
+            })
+        }
+        (ErrorKind::MissingRequiredArgument, ContextValue::Strings(missing))
+            if missing.len() == 1 && missing[0] == "--to-end" =>
+        {
+            Some("say where to with --before ENTRY, --after ENTRY or --to-end".to_owned())
+        }
+        _ => None,
+    }
+}
+
+/// For features that have no command.
+fn for_unknown_command(word: &str) -> Option<&'static str> {
+    match word {
+        "rate" | "rating" | "ratings" | "stars" => {
+            Some("ratings have no command; rate songs in the web app, or use `jam like`")
+        }
+        "sleep" | "timer" => Some(
+            "the sleep timer is in the web app; in a shell, run `sleep 1800 && jam pause`, or start a player with `--for 30m`",
+        ),
+        _ => None,
+    }
+}

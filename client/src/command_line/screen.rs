@@ -1,0 +1,130 @@
+//! The commands as the full screen gets them. Behind `:`, they are typed without the word `jam`.
+
+use std::ffi::OsString;
+use std::iter::once;
+use std::path::PathBuf;
+
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
+use futures_util::FutureExt;
+
+use super::{check_usage, hints, program, run};
+use crate::commands::JamCommand;
+use crate::commands::queue::add::AddArgs;
+use crate::common::add_items::ItemFlags;
+use crate::common::edit::keys;
+use crate::join::{Asked, CommandLine, Commands, Job, JobKind};
+use crate::options::{at_home, with_plain_offsets};
+
+pub(crate) const COMMANDS: Commands = Commands {
+    keys: keys::edits,
+    submit: keys::submit,
+    line: CommandLine { read, complete, add_files, add_items },
+};
+
+#[derive(Parser)]
+#[command(name = "jam")]
+struct Line {
+    #[command(subcommand)]
+    command: JamCommand,
+}
+
+/// Reads a line as a shell would.
+///
+/// # Errors
+/// A sentence about what is wrong with it.
+fn read(line: &str) -> Result<Asked, String> {
+    if ["q", "quit"].contains(&line.trim()) {
+        return Ok(Asked::Quit);
+    }
+    let words = split(line)?;
+    let mut command = Line::command();
+    let matches = command.try_get_matches_from_mut(with_plain_offsets(words.clone()));
+    match matches.and_then(|matches| interpret(&matches)) {
+        Ok(command) => match command.args().on_screen() {
+            Some(kind) => Ok(Asked::Run(job(command, kind))),
+            None => Err("that command needs a shell; suspend jam, or open another terminal".into()),
+        },
+        Err(help) if jam_cli::is_help(&help) || !help.use_stderr() => {
+            Ok(Asked::Help(help.to_string()))
+        }
+        Err(error) => Err(hints::complaint(&program(None), &error, &command, &words)),
+    }
+}
+
+/// Extends the last word as far as all commands and flags that begin with it agree. Returns the line and those candidates.
+fn complete(line: &str) -> (String, Vec<String>) {
+    let (before, word) = line.split_at(line.rfind(' ').map_or(0, |space| space + 1));
+    let root = Line::command();
+    let command = before
+        .split_whitespace()
+        .fold(&root, |command, word| command.find_subcommand(word).unwrap_or(command));
+    let names = command.get_subcommands().map(|it| it.get_name().to_owned());
+    let flags = command.get_arguments().filter_map(|it| Some(format!("--{}", it.get_long()?)));
+    let flags = flags.filter(|_| word.starts_with('-'));
+    let candidates: Vec<String> = names.chain(flags).filter(|it| it.starts_with(word)).collect();
+    let mut shared = candidates.first().map_or(word, String::as_str).to_owned();
+    while !candidates.iter().all(|it| it.starts_with(&shared)) {
+        shared.pop();
+    }
+    let space = if candidates.len() == 1 { " " } else { "" };
+    (format!("{before}{shared}{space}"), candidates)
+}
+
+fn split(line: &str) -> Result<Vec<OsString>, String> {
+    // On Windows a backslash separates folders, and escapes nothing.
+    let escaped = cfg!(windows).then(|| line.replace('\\', r"\\"));
+    let words = shlex::split(escaped.as_deref().unwrap_or(line))
+        .ok_or("a quote is not closed; add the other one")?;
+    let words = once("jam".to_owned()).chain(words);
+    Ok(words.map(at_home).map(OsString::from).collect())
+}
+
+fn interpret(matches: &ArgMatches) -> Result<JamCommand, clap::Error> {
+    let Line { command } = Line::from_arg_matches(matches)?;
+    check_usage(&command)?;
+    Ok(command)
+}
+
+fn add_files(words: Vec<PathBuf>, next: bool) -> Job {
+    let args = AddArgs { words, next, dry_run: false, flags: ItemFlags::default() };
+    job(JamCommand::Add(args), JobKind::AddFiles)
+}
+
+fn add_items(ids: Vec<String>, next: bool) -> Job {
+    let flags = ItemFlags { item: ids, ..ItemFlags::default() };
+    let args = AddArgs { words: Vec::new(), next, dry_run: false, flags };
+    job(JamCommand::Add(args), JobKind::AddItems)
+}
+
+fn job(command: JamCommand, kind: JobKind) -> Job {
+    Job {
+        kind,
+        changes_something: command.args().changes_something(),
+        run: Box::new(move |options| run(options, command).boxed_local()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_takes_the_words_of_a_shell() {
+        let Ok(Asked::Run(job)) = read("rename 'Late night'") else { panic!("it is a command") };
+        assert!(job.changes_something);
+        let Line { command } = Line::parse_from(split("rename 'Late night'").expect("words"));
+        assert!(matches!(command, JamCommand::Rename(args) if args.name == "Late night"));
+        assert!(
+            matches!(read("seek --help"), Ok(Asked::Help(help)) if help.contains("jam seek 1:30"))
+        );
+        assert!(matches!(read(" q"), Ok(Asked::Quit)));
+    }
+
+    #[test]
+    fn what_is_wrong_is_named() {
+        let why = |line| read(line).err().unwrap_or_default();
+        assert_eq!(why("seek"), "POSITION is missing; see `jam seek --help`");
+        assert!(why("rename 'Late").starts_with("a quote is not closed"));
+        assert!(why("login").starts_with("that command needs a shell"));
+    }
+}

@@ -1,0 +1,62 @@
+//! The arguments of `jam cluster backup`.
+
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use clap::{Args, Subcommand};
+use jam_backup::BackupName;
+use jam_store::StoreUrl;
+
+/// Where a backup is.
+#[derive(Debug, Clone)]
+pub enum BackupPlace {
+    /// In a file or a folder.
+    Path(PathBuf),
+    /// In a store: the backup of this name, or the latest one.
+    Store(StoreUrl, Option<BackupName>),
+}
+
+impl FromStr for BackupPlace {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if !text.contains("://") {
+            return Ok(Self::Path(text.into()));
+        }
+        match text.rsplit_once('/').filter(|(_, name)| name.ends_with(".jam")) {
+            Some((url, name)) => Ok(Self::Store(url.parse()?, Some(name.parse()?))),
+            None => Ok(Self::Store(text.parse()?, None)),
+        }
+    }
+}
+
+#[derive(Args, Debug, Clone)]
+#[command(subcommand_negates_reqs = true)]
+pub(crate) struct BackupArgs {
+    /// The destination: a file, a folder (one that exists, or a name that ends with /), or a store: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER. Folders and stores reuse songs from earlier backups; a store also keeps each backup
+    #[arg(value_name = "FILE|DIR|URL", required = true)]
+    pub to: Option<BackupPlace>,
+    /// Also copy the files of all songs
+    #[arg(long)]
+    pub songs: bool,
+    // Not parsed yet: clap would repeat a secret key in its error.
+    /// Encrypt the backup to this public key from `age-keygen`; the destination must be a new file
+    #[arg(long, value_name = "KEY", hide_env_values = true)]
+    pub encrypt_to: Option<String>,
+    #[command(subcommand)]
+    pub verb: Option<BackupVerb>,
+}
+
+#[derive(Subcommand, Debug, Clone)]
+pub(crate) enum BackupVerb {
+    /// Verify a whole backup and show what it contains; works offline
+    #[command(after_help = "Example:\n  jam cluster backup check monday.jam")]
+    Check {
+        /// The backup; the URL of a store means its latest one
+        #[arg(value_name = "FILE|DIR|URL")]
+        backup: BackupPlace,
+        /// The file with the secret key of an encrypted backup
+        #[arg(long, value_name = "FILE")]
+        identity: Option<PathBuf>,
+    },
+}

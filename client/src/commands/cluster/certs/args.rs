@@ -1,0 +1,90 @@
+//! The arguments of `jam cluster certs`.
+
+use std::collections::BTreeMap;
+use std::net::Ipv6Addr;
+use std::path::PathBuf;
+use std::str::FromStr;
+use std::time::Duration;
+
+use clap::Args;
+use jam_certs::ClusterName;
+use jam_cli::time_span;
+use jam_link::Address;
+use jam_proto::limits::PLACE_MAX;
+
+/// What certificates are made.
+#[derive(Args, Debug, Clone)]
+pub struct CertsArgs {
+    /// The folder for the CA and the certificates; an existing CA there is reused
+    #[arg(long, value_name = "DIR")]
+    pub out: PathBuf,
+    /// Each node's --id and a host name or IP address for its certificate; repeat the id for more names
+    #[arg(long, value_name = "1=HOST,2=…")]
+    pub nodes: Option<NodeHosts>,
+    /// The cluster's name, as in jamd --cluster-name; required for a new CA
+    #[arg(long, value_name = "NAME")]
+    pub cluster_name: Option<ClusterName>,
+    /// Replace existing certificates; without --nodes, all of them
+    #[arg(long)]
+    pub renew: bool,
+    /// How long the certificates are valid
+    #[arg(long, value_name = "TIME", default_value = "365d", value_parser = time_span)]
+    pub lifetime: Duration,
+}
+
+/// Nodes by their places, and where they are reached.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeHosts(pub BTreeMap<u64, Vec<String>>);
+
+impl FromStr for NodeHosts {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut nodes = BTreeMap::<u64, Vec<String>>::new();
+        for item in text.split(',').map(str::trim).filter(|item| !item.is_empty()) {
+            let (place, at) =
+                item.split_once('=').ok_or_else(|| format!("'{item}' must look like 1=host1"))?;
+            let place = place.trim().parse().ok().filter(|place| (1..=PLACE_MAX).contains(place));
+            let place = place
+                .ok_or_else(|| format!("'{item}' must begin with a node id, 1 to {PLACE_MAX}"))?;
+            nodes.entry(place).or_default().push(host(at.trim())?);
+        }
+        match nodes.is_empty() {
+            true => Err("name at least one node, as in 1=host1".to_owned()),
+            false => Ok(Self(nodes)),
+        }
+    }
+}
+
+/// A name or an IP address. An address with a port is taken too, so that one can paste `--peers`.
+fn host(text: &str) -> Result<String, String> {
+    if text.parse::<Ipv6Addr>().is_ok() {
+        return Ok(text.to_owned());
+    }
+    let address = Address::parse(text).or_else(|_| Address::parse(&format!("{text}:1")));
+    address.map(|address| address.host().to_owned()).map_err(|error| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_have_names_and_addresses() {
+        let nodes: NodeHosts =
+            "1=host1, 2=host2:7801,2=10.0.0.2,3=[fd00::3]:7801,3=fd00::4".parse().expect("nodes");
+        let hosts: Vec<String> = nodes.0.values().map(|hosts| hosts.join(" ")).collect();
+        assert_eq!(hosts, ["host1", "host2 10.0.0.2", "fd00::3 fd00::4"]);
+        for (wrong, said) in [
+            ("", "at least one node"),
+            ("host1", "must look like"),
+            ("0=host1", "1 to 99"),
+            ("100=host1", "1 to 99"),
+            ("1=", "is not an address"),
+            ("1=a/b", "is not an address"),
+        ] {
+            let refusal = wrong.parse::<NodeHosts>().expect_err(wrong);
+            assert!(refusal.contains(said), "{wrong}: {refusal}");
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! `jam library stop`
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::ChangeRoomRequest;
+use serde_json::json;
+
+use crate::common::room_library::{change, read};
+use crate::error::Failure;
+use crate::options::Options;
+use crate::options::target::Target;
+use crate::print::output::Output;
+use crate::print::text;
+
+pub(crate) async fn stop(
+    options: &Options,
+    number: Option<u64>,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut target = Target::find(options, None).await?;
+    let mut cursors = read(&mut target).await?.cursors;
+    cursors.retain(|cursor| number.is_none_or(|number| cursor.cursor == number));
+    match number {
+        _ if !cursors.is_empty() => {}
+        None => output.remark("nothing is being added to this room"),
+        Some(number) => {
+            let message = format!(
+                "nothing with the number {number} is being added; see `jam queue --verbose`"
+            );
+            return Err(Failure::refused(ErrorCode::ItemUnknown, message));
+        }
+    }
+    for cursor in cursors {
+        let request = ChangeRoomRequest { stop_cursor: cursor.cursor, ..Default::default() };
+        change(options, &mut target, request).await?;
+        output.show(|| json!(cursor), || format!("stopped adding {}", text::clean(&cursor.title)));
+    }
+    Ok(())
+}

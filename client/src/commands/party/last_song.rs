@@ -1,0 +1,101 @@
+//! `jam last-song`
+
+use clap::Args;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::party_client::PartyClient;
+use serde_json::json;
+
+use super::{OTHER_ROOM, read_recap, room_name};
+use crate::common::once;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::options::Options;
+use crate::options::target::Target;
+use crate::print::output::Output;
+use crate::print::text;
+
+/// Close requests, and end the evening after the current song
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  jam last-song\n  jam last-song --cancel")]
+pub(crate) struct LastSongArgs {
+    /// The room's code or name [default: the current room]
+    #[arg(value_name = "ROOM")]
+    pub room: Option<String>,
+    /// Open requests again, and bring back what was waiting
+    #[arg(long)]
+    pub cancel: bool,
+}
+
+impl Run for LastSongArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+        let mut target = Target::find(options, self.room.as_deref()).await?;
+        last_song(options, &mut target, self.cancel, output).await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+/// For `jam host`: opens requests that an earlier evening has closed. False: they were closed this evening, and stay so.
+pub(crate) async fn begin_evening(options: &Options, target: &mut Target) -> Result<bool, Failure> {
+    match read_recap(options, target).await {
+        Ok(reply) if reply.new_evening => {
+            last_song(options, target, true, Output::silent()).await.map(|()| true)
+        }
+        Ok(reply) => Ok(!reply.requests_closed),
+        // Other machines run an earlier release.
+        Err(it) if matches!(it.code(), ErrorCode::LevelNeeded | ErrorCode::Unimplemented) => {
+            Ok(true)
+        }
+        Err(failure) => Err(failure),
+    }
+}
+
+async fn last_song(
+    options: &Options,
+    target: &mut Target,
+    cancel: bool,
+    output: Output,
+) -> Result<(), Failure> {
+    let (room, user) = (target.room.to_string(), options.user()?);
+    let asked = wire::LastSongRequest { room, cancel, request: String::new(), user };
+    let calling = once::change(
+        options,
+        &mut target.cluster,
+        "the last song",
+        &asked,
+        async |node, request| {
+            let asked = wire::LastSongRequest { request, ..asked.clone() };
+            node.service(PartyClient::new).last_song(asked).await
+        },
+    );
+    let reply = calling.await?;
+    let line = match (cancel, reply.title.is_empty()) {
+        (true, _) if !reply.changed => {
+            let room = room_name(target).await;
+            format!("requests were already open in {room}; to reopen a party, {OTHER_ROOM}")
+        }
+        (true, _) => "requests are open".to_owned(),
+        (false, true) => "requests are closed, and the evening is over".to_owned(),
+        (false, false) => {
+            format!(
+                "requests are closed; the last song is {}",
+                text::song(&reply.title, &reply.artist)
+            )
+        }
+    };
+    output.show(|| json!(reply), || text::clean(&line));
+    if !cancel {
+        output.remark("`jam recap` shows the evening, and `jam last-song --cancel` continues it");
+    }
+    Ok(())
+}

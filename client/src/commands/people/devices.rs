@@ -1,0 +1,93 @@
+//! `jam devices`
+
+use clap::{Args, Subcommand};
+use jam_proto::wire::v1::{Device, LogOutRequest};
+use jiff::tz::TimeZone;
+use serde_json::{Value, json};
+
+use super::account::{login, me};
+use super::calls::{change, is_id, only, short, show_all};
+use super::logout::log_out;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::options::Options;
+use crate::print::dates::zoned;
+use crate::print::text;
+
+/// List the devices on which you are logged in, or log one out
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  jam devices\n  jam devices forget kitchen")]
+pub(crate) struct DevicesArgs {
+    #[command(subcommand)]
+    pub verb: Option<DevicesVerb>,
+}
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum DevicesVerb {
+    /// Log out one of your devices
+    #[command(visible_alias = "remove", after_help = "Example:\n  jam devices forget kitchen")]
+    Forget {
+        /// The device's name, id or id prefix
+        device: String,
+    },
+    /// List them, as `jam devices` does
+    #[command(after_help = "Example:\n  jam devices list")]
+    List,
+}
+
+impl Run for DevicesArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        match self.verb {
+            None | Some(DevicesVerb::List) => devices(options).await,
+            Some(DevicesVerb::Forget { device }) => forget_device(options, &device).await,
+        }
+    }
+
+    fn changes_something(&self) -> bool {
+        !matches!(self.verb, None | Some(DevicesVerb::List))
+    }
+}
+
+async fn devices(options: &Options) -> Result<(), Failure> {
+    show_all(options, &own_devices(options).await?, device_json, |device| {
+        let seen = if device.is_this {
+            "this device".to_owned()
+        } else {
+            // The node tells only the day, in UTC.
+            format!("last seen {}", zoned(device.seen_unix, &TimeZone::UTC).date())
+        };
+        vec![short(&device.id), device.name.clone(), seen]
+    });
+    Ok(())
+}
+
+async fn forget_device(options: &Options, word: &str) -> Result<(), Failure> {
+    let devices = own_devices(options).await?.into_iter();
+    let device = only(
+        devices.filter(|device| device.name == word || is_id(word, &device.id)),
+        word,
+        "devices",
+    )?;
+    if device.is_this {
+        return log_out(options, false).await;
+    }
+    let request = LogOutRequest { device: device.id.clone(), everywhere: false };
+    change(options, "the logout", async |mut node| node.log_out(request.clone()).await).await?;
+    options
+        .output()
+        .show(|| device_json(&device), || format!("Logged out on {}.", text::clean(&device.name)));
+    Ok(())
+}
+
+async fn own_devices(options: &Options) -> Result<Vec<Device>, Failure> {
+    login(options)?;
+    let mut devices = me(options, false).await?.devices;
+    devices.sort_by_key(|device| std::cmp::Reverse((device.is_this, device.seen_unix)));
+    Ok(devices)
+}
+
+pub(super) fn device_json(device: &Device) -> Value {
+    json!({"device": hex::encode(&device.id), "name": device.name, "seen_unix": device.seen_unix, "this": device.is_this})
+}

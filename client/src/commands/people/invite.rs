@@ -1,0 +1,56 @@
+//! `jam invite`
+
+use std::time::Duration;
+
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use jam_proto::people::{Purpose, Role};
+
+use super::invites;
+use crate::common::run::{Context, Run};
+use crate::common::values;
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::options::room_arg::RoomArg;
+use crate::options::target::Target;
+
+/// Create an invite link and a QR code for guests
+#[derive(Args, Debug, Clone)]
+#[command(
+    after_help = "Examples:\n  jam invite\n  jam invite \"Friday night\" --as dj --for 6h --uses 1\n\nRoles:\n  listener  listens and views the queue\n  guest     also adds songs, and removes or skips their own\n  dj        also plays, pauses, seeks, and edits the whole queue"
+)]
+pub struct InviteArgs {
+    /// Which room
+    #[command(flatten)]
+    pub room: RoomArg,
+    /// What the guests may do
+    #[arg(long = "as", value_name = "ROLE", default_value = "guest", value_parser = role())]
+    pub role: Role,
+    /// How long the link is valid, such as 30m, 24h or 7d; guests who have joined stay
+    #[arg(long = "for", value_name = "TIME", default_value = "24h", value_parser = values::lifetime)]
+    pub lifetime: Duration,
+    /// How many guests can use it
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = invites::uses())]
+    pub uses: u32,
+}
+
+impl Run for InviteArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let room = Target::find(options, self.room.word()).await?.room;
+        invites::make(options, &Purpose::Room(room, self.role), self.lifetime, self.uses).await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Invite)
+    }
+}
+
+fn role() -> impl TypedValueParser<Value = Role> {
+    PossibleValuesParser::new(Role::INVITED.map(Role::as_str))
+        .try_map(|name| Role::parse(&name).ok_or("is not a role"))
+}

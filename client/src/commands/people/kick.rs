@@ -1,0 +1,39 @@
+//! `jam kick`
+
+use clap::Args;
+use jam_proto::rules::MemberChange;
+
+use super::member::{self, MemberArgs};
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::JobKind;
+
+/// Remove somebody from a room; they can return with an invite
+#[derive(Args, Debug)]
+#[command(
+    allow_missing_positional = true,
+    after_help = "Example:\n  jam kick sam\n\nName yourself to leave a room."
+)]
+pub(crate) struct KickArgs {
+    #[command(flatten)]
+    pub member: MemberArgs,
+}
+
+impl Run for KickArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        let MemberArgs { room, person } = &self.member;
+        let changed = member::change(options, room.word(), person, MemberChange::Kick).await?;
+        changed.show(context.output());
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}

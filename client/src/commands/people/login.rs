@@ -1,0 +1,51 @@
+//! `jam login`
+
+mod code;
+
+use clap::Args;
+use jam_proto::wire::v1::Credentials;
+
+use super::admit::{Way, admit_and_tell};
+use super::passwords::{DeviceArgs, Passwords};
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::options::Options;
+
+/// Log in on this device
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam login ann\n  jam login ann --device kitchen --password-file secret.txt\n  jam login --code"
+)]
+pub(crate) struct LoginArgs {
+    /// The name of your account [default: --user]
+    pub name: Option<String>,
+    #[command(flatten)]
+    pub device: DeviceArgs,
+    /// Show a code to confirm in a logged-in browser, instead of asking for a password
+    #[arg(long, conflicts_with = "name")]
+    pub code: bool,
+}
+
+impl Run for LoginArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        if self.code {
+            return Box::pin(code::run(context.typed, self.device.device)).await;
+        }
+        log_in(&context.typed.for_password()?, self.name, self.device).await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+}
+
+async fn log_in(
+    options: &Options,
+    name: Option<String>,
+    device: DeviceArgs,
+) -> Result<(), Failure> {
+    let name = name.or(options.user.clone()).map_or_else(|| options.user(), Ok)?;
+    let password = Passwords::open(options, &device)?.read("Password")?;
+    let asked = Credentials { name, password, ..Credentials::default() };
+    admit_and_tell(options, Way::LogIn, asked, device).await
+}

@@ -1,0 +1,85 @@
+//! `jam login --code`: shows a code, and waits until a logged-in browser confirms it.
+
+use std::time::Duration;
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::people::secrets::RefreshToken;
+use jam_proto::wire::v1::device_login_client::DeviceLoginClient;
+use jam_proto::wire::v1::{DeviceLoginReply, DeviceLoginRequest, RefreshRequest};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+use tonic::{Code, Status};
+
+use crate::commands::people::admit::{end_previous, machine_name, save, tell};
+use crate::error::Failure;
+use crate::net::connection::ask_as_stranger;
+use crate::options::Options;
+use crate::print::text;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const WAIT_MINUTES: u64 = 10;
+
+pub(crate) async fn run(typed: &Options, device: Option<String>) -> Result<(), Failure> {
+    let options = &typed.for_password()?;
+    let first = RefreshToken(rand::random());
+    let device = device.unwrap_or_else(machine_name);
+    wait(options, &DeviceLoginRequest { refresh_token: first.0.to_vec(), device }).await?;
+    let (token, dialer) = (first.successor(rand::random()), options.dialer()?);
+    let request = RefreshRequest {
+        refresh_token: first.0.to_vec(),
+        next: token.0.to_vec(),
+        ..Default::default()
+    };
+    let reply = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
+        node.auth().refresh(request.clone()).await
+    });
+    let person = save(options, token, reply.await?, false)?;
+    end_previous(options, &person, token).await?;
+    tell(options, &person);
+    Ok(())
+}
+
+async fn wait(options: &Options, request: &DeviceLoginRequest) -> Result<(), Failure> {
+    let deadline = Instant::now() + Duration::from_secs(60 * WAIT_MINUTES);
+    let (dialer, mut shown) = (options.dialer()?, String::new());
+    while Instant::now() < deadline {
+        let reply = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
+            DeviceLoginClient::new(node.unsigned()).poll(request.clone()).await.map_err(explain)
+        });
+        let reply = reply.await?;
+        if reply.is_approved {
+            return Ok(());
+        }
+        if reply.code != shown {
+            show(options, &reply)?;
+            shown = reply.code;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    let why = format!("nobody confirmed the code within {WAIT_MINUTES} minutes; run this again");
+    Err(Failure::refused(ErrorCode::InviteVoid, why))
+}
+
+fn show(options: &Options, reply: &DeviceLoginReply) -> Result<(), Failure> {
+    let reach = options.reach()?;
+    let scheme = if reach.tls { "https" } else { "http" };
+    let url = match reach.servers.first().filter(|_| reply.public_url.is_empty()) {
+        Some(server) => format!("{scheme}://{server}/link"),
+        None => format!("{}/link", text::clean(&reply.public_url)),
+    };
+    let code = text::clean(&reply.code);
+    options.output().show(
+        || json!({"code": code, "url": url}),
+        || format!("Open {url} in a browser, and enter the code {code}"),
+    );
+    Ok(())
+}
+
+/// An older node does not know the call, or requires a login for it.
+fn explain(status: Status) -> Status {
+    match status.code() {
+        Code::Unimplemented | Code::Unauthenticated => ErrorCode::Invalid
+            .status("this server has no login by code; upgrade it, or log in with a password"),
+        _ => status,
+    }
+}

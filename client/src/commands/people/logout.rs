@@ -1,0 +1,57 @@
+//! `jam logout`
+
+use clap::Args;
+use jam_proto::wire::v1::LogOutRequest;
+use serde_json::json;
+
+use super::account::{end_login, forget_login, login};
+use super::calls::change;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::options::Options;
+
+/// Log out on this device; a guest's identity is deleted
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  jam logout\n  jam logout --everywhere")]
+pub(crate) struct LogoutArgs {
+    /// Log out on all your devices
+    #[arg(long)]
+    pub everywhere: bool,
+}
+
+impl Run for LogoutArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        log_out(options, self.everywhere).await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+}
+
+pub(super) async fn log_out(options: &Options, everywhere: bool) -> Result<(), Failure> {
+    let text = if everywhere {
+        login(options)?;
+        let request = LogOutRequest { everywhere, ..LogOutRequest::default() };
+        change(options, "the logout", async |mut node| node.log_out(request.clone()).await).await?;
+        "Logged out on all devices."
+    } else if options.login.is_some() {
+        if let Err(failure) = end_login(options).await {
+            // No server can keep its login on this machine.
+            forget_login(options).await?;
+            let message = format!(
+                "the login is gone from this machine, but the cluster may still list the device: {failure}"
+            );
+            return Err(Failure::refused(failure.code(), message));
+        }
+        "Logged out."
+    } else {
+        "You were not logged in."
+    };
+    forget_login(options).await?;
+    options
+        .output()
+        .show(|| json!({"logged_out": true, "everywhere": everywhere}), || text.to_owned());
+    Ok(())
+}

@@ -1,0 +1,100 @@
+//! What `jam role`, `kick`, `ban` and `unban` share.
+
+use std::collections::BTreeSet;
+
+use clap::Args;
+use jam_proto::author::Author;
+use jam_proto::command::Command;
+use jam_proto::ids::{RoomCode, check_user_name};
+use jam_proto::rules::{Access, MemberChange, Role};
+use jam_proto::wire::v1::SubmitReply;
+use serde_json::Value;
+
+use crate::commands::schedules;
+use crate::common::edit::{Edit, Editor, edit_json};
+use crate::common::view::View;
+use crate::error::Failure;
+use crate::options::{Options, RoomArg};
+use crate::print::output::Output;
+use crate::print::text;
+
+/// Fewer characters of an id could be somebody's name.
+const ID_CHARS_MIN: usize = 8;
+
+/// Somebody in a room.
+#[derive(Args, Debug, Clone)]
+pub struct MemberArgs {
+    /// Which room
+    #[command(flatten)]
+    pub room: RoomArg,
+    /// The person, by name or by the id that `jam room` shows
+    #[arg(required = true)]
+    pub person: String,
+}
+
+/// A change of a member that is still to be shown.
+pub(super) struct MemberChanged {
+    pub room: RoomCode,
+    pub reply: SubmitReply,
+    pub json: Value,
+    pub done: String,
+}
+
+impl MemberChanged {
+    pub fn show(self, output: Output) {
+        output.show(|| self.json, || self.done);
+    }
+}
+
+/// `word` names the person.
+pub(super) async fn change(
+    options: &Options,
+    room: Option<&str>,
+    word: &str,
+    change: MemberChange,
+) -> Result<MemberChanged, Failure> {
+    let mut editor = Editor::open(options, room, options.output()).await?;
+    check_user_name(word)?;
+
+    let edit = |view: &View| {
+        let person = find_person(view, word)?;
+        let mut done = text::member_changed(&person, change);
+        if change == MemberChange::Kick && view.room.settings().access != Access::Private {
+            done += "; anyone with the code may come back, unless you `jam ban` them";
+        }
+        Edit::new(Command::Member { person, change }, done)
+    };
+    let intent = text::member_changed(&word.into(), change);
+    let warning = match change {
+        MemberChange::Role(Role::Owner) => {
+            schedules::handover_warning(editor.options, &editor.target).await
+        }
+        _ => None,
+    };
+    let (settled, done) = editor.settle(&intent, &intent, edit).await?;
+    warning.iter().for_each(|warning| editor.output.warn(warning));
+    let json = edit_json(&editor.target.room, &settled);
+    Ok(MemberChanged { room: settled.room, reply: settled.reply, json, done })
+}
+
+/// Whom a word means. The node looks up a name that the room does not list.
+fn find_person(view: &View, word: &str) -> Result<Author, Failure> {
+    let listed =
+        view.room.members().into_iter().map(|(person, _)| person).chain(view.room.banned());
+    let has_id = |person| {
+        word.len() >= ID_CHARS_MIN && text::id(person).is_some_and(|id| id.starts_with(word))
+    };
+    let (by_id, others): (BTreeSet<&Author>, _) = listed.partition(|person| has_id(*person));
+    let by_name = others.into_iter().filter(|person| person.to_lowercase() == word.to_lowercase());
+    // Nobody hides behind a name that is another person's id.
+    let found: Vec<&Author> =
+        if by_id.is_empty() { by_name.collect() } else { by_id.into_iter().collect() };
+    match found[..] {
+        [] => Ok(word.into()),
+        [person] => Ok(person.clone()),
+        _ => Err(Failure::Usage(format!(
+            "{} people here are called {word}; give the id that `jam room` shows",
+            found.len()
+        ))),
+    }
+}

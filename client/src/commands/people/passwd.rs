@@ -1,0 +1,60 @@
+//! `jam passwd`
+
+use clap::Args;
+use jam_proto::wire::v1::{Credentials, SetPasswordRequest};
+use serde_json::json;
+
+use super::account::login;
+use super::admit::{Way, admit_and_tell, parse};
+use super::calls::change;
+use super::passwords::{DeviceArgs, Passwords};
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::options::Options;
+
+/// Change your password, and log out on your other devices
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam passwd\n  jam passwd --reset 'https://jam.example.net/reset#…'\n\nA file or standard input has the old password on its first line and the new one on its second.\nWith --reset it has the new one only."
+)]
+pub(crate) struct PasswdArgs {
+    /// The link that an operator made with `jam people reset`, if you have lost your password
+    #[arg(long, value_name = "LINK", hide_env_values = true)]
+    pub reset: Option<String>,
+    #[command(flatten)]
+    pub device: DeviceArgs,
+}
+
+impl Run for PasswdArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        match self.reset {
+            Some(link) => recover(context.typed, &link, self.device).await,
+            None => set_password(&context.typed.for_password()?, &self.device).await,
+        }
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+}
+
+async fn set_password(options: &Options, device: &DeviceArgs) -> Result<(), Failure> {
+    login(options)?;
+    let mut passwords = Passwords::open(options, device)?;
+    let request =
+        SetPasswordRequest { old: passwords.read("Old password")?, password: passwords.choose()? };
+    change(options, "the new password", async |mut node| node.set_password(request.clone()).await)
+        .await?;
+    let text =
+        || "Your password is changed, and your other devices and apps are logged out.".to_owned();
+    options.output().show(|| json!({"changed": "password"}), text);
+    Ok(())
+}
+
+async fn recover(typed: &Options, link: &str, device: DeviceArgs) -> Result<(), Failure> {
+    let link = parse(link)?;
+    let options = typed.following(&link).for_password()?;
+    let password = Passwords::open(&options, &device)?.choose()?;
+    let asked = Credentials { password, invite: link.secret.0.to_vec(), ..Credentials::default() };
+    admit_and_tell(&options, Way::Recover, asked, device).await
+}

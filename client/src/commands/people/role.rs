@@ -1,0 +1,46 @@
+//! `jam role`
+
+use clap::Args;
+use jam_proto::rules::{MemberChange, Role};
+
+use super::member;
+use crate::common::run::{Context, Run};
+use crate::common::values::room_and_two;
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::options::complete;
+
+/// Give somebody a role in a room
+#[derive(Args, Debug)]
+#[command(
+    override_usage = "jam role [OPTIONS] [ROOM] <PERSON> <ROLE>",
+    after_help = "Examples:\n  jam role sam dj\n  jam role \"Friday night\" bob owner      hand the room over; you stay as a DJ"
+)]
+pub(crate) struct RoleArgs {
+    /// The person, by name or by the id that `jam room` shows, and listener, guest, dj or owner. A room may come before them
+    #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms())]
+    pub words: Vec<String>,
+}
+
+impl Run for RoleArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        let (room, person, role) = room_and_two(&self.words);
+        let wrong =
+            || Failure::Usage(format!("'{role}' is not a role; use listener, guest, dj or owner"));
+        let role = Role::parse(role).ok_or_else(wrong)?;
+
+        let changed = member::change(options, room, person, MemberChange::Role(role)).await?;
+        changed.show(context.output());
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}

@@ -1,0 +1,113 @@
+//! `jam follow` and `jam unfollow`
+
+use clap::Args;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::playlists::User;
+use jam_proto::wire::v1::Row;
+
+use super::args::Page;
+use super::names::id_in;
+use super::service::Service;
+use crate::common::catalog::is_id;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::JobKind;
+
+/// Follow a person or an artist, or list those that you follow
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam follow sam\n  jam follow --type artist new order\n  jam follow"
+)]
+pub(crate) struct FollowArgs {
+    /// A name or an id
+    pub name: Vec<String>,
+    /// What the name stands for [default: an account of that name, else an artist]
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["person", "artist"])]
+    pub kind: Option<String>,
+}
+
+/// Stop following a person or an artist
+#[derive(Args, Debug)]
+#[command(after_help = "Example:\n  jam unfollow sam")]
+pub(crate) struct UnfollowArgs {
+    /// A name or an id
+    #[arg(required = true)]
+    pub name: Vec<String>,
+    /// What the name stands for [default: an account of that name, else an artist]
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["person", "artist"])]
+    pub kind: Option<String>,
+}
+
+impl Run for FollowArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let (mut service, id) = Service::open_once(options, &format!("Follow({self:?})")).await?;
+        id.close(service.follow(&self, false).await)
+    }
+
+    fn changes_something(&self) -> bool {
+        !self.name.is_empty()
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::MayAdd)
+    }
+}
+
+impl Run for UnfollowArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let args = FollowArgs { name: self.name, kind: self.kind };
+        let (mut service, id) = Service::open_once(options, &format!("Unfollow({args:?})")).await?;
+        id.close(service.follow(&args, true).await)
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::MayAdd)
+    }
+}
+
+impl Service<'_> {
+    async fn follow(&mut self, args: &FollowArgs, undo: bool) -> Result<(), Failure> {
+        let (name, kind) = (args.name.join(" "), args.kind.as_deref());
+        let (name, kinds) = (
+            id_in(&name).unwrap_or(&name),
+            kind.map_or(vec!["person", "artist"], |kind| vec![kind]),
+        );
+        if name.is_empty() {
+            return self.print_likes(&kinds, Page::default()).await;
+        }
+        if undo {
+            let row = self.among_own(name, &kinds).await?;
+            return self.mark(&[row], true).await;
+        }
+        let is_person = kind == Some("person") || User::parse(name).is_some();
+        // Without logins every name is a person's, so there an artist comes first.
+        if is_person || kind.is_none() && !is_id(name) && self.options.login.is_some() {
+            let id =
+                User::parse(name).map_or_else(|| format!("user-{name}"), |user| user.to_string());
+            let person =
+                Row { r#type: "person".to_owned(), id, title: name.to_owned(), ..Row::default() };
+            match self.mark(&[person], false).await {
+                Err(failure) if !is_person && failure.code() == ErrorCode::PersonUnknown => {}
+                outcome => return outcome,
+            }
+        }
+        match self.catalog.resolve(name, "artist").await {
+            Ok(row) => self.mark(&[row], false).await,
+            Err(Failure::Refused { code: code @ ErrorCode::ItemUnknown, message })
+                if kind.is_none() =>
+            {
+                Err(Failure::refused(
+                    code,
+                    format!("{message}, or follow a person with --type person"),
+                ))
+            }
+            Err(failure) => Err(failure),
+        }
+    }
+}

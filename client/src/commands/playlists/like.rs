@@ -1,0 +1,101 @@
+//! `jam like` and `jam unlike`
+
+use clap::Args;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1::Row;
+
+use super::names::phrases;
+use super::service::Service;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::JobKind;
+
+/// Like a song, or save an album
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam like\n  jam like blue monday\n  jam like --type album homogenic"
+)]
+pub(crate) struct LikeArgs {
+    /// Ids, or words [default: the current song]
+    #[arg(value_name = "ID")]
+    pub ids: Vec<String>,
+    /// What the words name
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist"], default_value = "song")]
+    pub kind: String,
+}
+
+/// Take a like back
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam unlike\n  jam unlike \"Blue Monday\"\n\nGive an id or the whole title."
+)]
+pub(crate) struct UnlikeArgs {
+    #[command(flatten)]
+    like: LikeArgs,
+}
+
+impl Run for LikeArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let (mut service, id) = Service::open_once(options, &format!("Like({self:?})")).await?;
+        id.close(service.like(&self, false).await)
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::MayAdd)
+    }
+}
+
+impl Run for UnlikeArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let (mut service, id) =
+            Service::open_once(options, &format!("Unlike({:?})", self.like)).await?;
+        id.close(service.like(&self.like, true).await)
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::MayAdd)
+    }
+}
+
+impl Service<'_> {
+    async fn like(&mut self, args: &LikeArgs, undo: bool) -> Result<(), Failure> {
+        let mut found = Vec::new();
+        if args.ids.is_empty() {
+            found.push(self.current(&args.kind).await?);
+        }
+        for phrase in phrases(&args.ids) {
+            found.push(match undo {
+                true => self.among_own(&phrase, &[&args.kind]).await?,
+                false => self.catalog.resolve(&phrase, &args.kind).await?,
+            });
+        }
+        self.mark(&found, undo).await
+    }
+
+    /// The current song, its album or its artist.
+    async fn current(&mut self, kind: &str) -> Result<Row, Failure> {
+        let song = self.current_song().await?;
+        let id = match kind {
+            "album" => song.album_id,
+            "artist" => song.artists.into_iter().next().unwrap_or_default().id,
+            _ => return Ok(song),
+        };
+        if id.is_empty() {
+            return Err(Failure::refused(
+                ErrorCode::ItemUnknown,
+                format!("the current song has no {kind} in the library; name one"),
+            ));
+        }
+        self.catalog.resolve(&id, kind).await
+    }
+}

@@ -1,0 +1,43 @@
+//! `jam friends`
+
+use clap::Args;
+use jam_proto::wire::v1 as wire;
+use serde_json::json;
+
+use super::{flat, title};
+use crate::common::run::{Context, Run};
+use crate::common::table::show_rows;
+use crate::error::Failure;
+use crate::join::JobKind;
+
+/// Show what people are listening to, if they share it
+#[derive(Args, Debug)]
+#[command(after_help = "Example:\n  jam friends")]
+pub(crate) struct FriendsArgs;
+
+impl Run for FriendsArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        let (mut cluster, asked) = (options.find().await?, wire::ListeningNowRequest {});
+        let now = cluster
+            .ask("the listeners", async |node, _| node.plays().listening_now(asked).await)
+            .await?;
+        let row = |it: &wire::ListeningPerson| vec![it.name.clone(), title(&it.song)];
+        show_rows(options.output(), &[], &now.people, |it| flat(json!(it), "song"), row);
+        if now.people.is_empty() {
+            options.output().remark(
+                "nobody who shares it is listening; `jam privacy listening-now on` shares yours",
+            );
+        }
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}

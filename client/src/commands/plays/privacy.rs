@@ -1,0 +1,72 @@
+//! `jam privacy`
+
+use clap::Args;
+use jam_proto::wire::v1 as wire;
+use serde_json::json;
+
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::print::text;
+
+/// Turn your history off, or share what you are listening to
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam privacy\n  jam privacy history off\n  jam privacy listening-now on"
+)]
+pub(crate) struct PrivacyArgs {
+    /// What to change
+    #[arg(value_parser = ["history", "listening-now"], requires = "value")]
+    pub setting: Option<String>,
+    /// Its new value
+    #[arg(value_parser = ["on", "off"])]
+    pub value: Option<String>,
+}
+
+impl Run for PrivacyArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        let change = self.setting.zip(self.value);
+        let new = |name: &str| change.as_ref().filter(|it| it.0 == name).map(|it| it.1 == "on");
+        let asked = wire::PrivacyRequest {
+            history: new("history"),
+            listening_now: new("listening-now"),
+            user: options.user()?,
+        };
+        let mut cluster = options.find().await?;
+        let now = cluster
+            .edit("the settings", &mut false, async |node, _| {
+                node.plays().privacy(asked.clone()).await
+            })
+            .await?;
+        let row = |name, is_on, if_on, if_off| {
+            let cells = if is_on { [name, "on", if_on] } else { [name, "off", if_off] };
+            cells.map(str::to_owned).to_vec()
+        };
+        let rows = [
+            row(
+                "history",
+                now.history,
+                "the cluster records your plays",
+                "the cluster does not record your plays",
+            ),
+            row(
+                "listening-now",
+                now.listening_now,
+                "other accounts see the song that you hear, and your plays count in Popular",
+                "other accounts do not see the song that you hear, and your plays do not count in Popular",
+            ),
+        ];
+        options.output().show(|| json!(now), || text::table(&rows));
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        self.value.is_some()
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}

@@ -1,0 +1,63 @@
+//! `jam history`
+
+use clap::Args;
+use jam_proto::wire::v1::OrderPage;
+
+use super::listing::Listing;
+use crate::common::look::LookArgs;
+use crate::common::order::read;
+use crate::common::remarks::Remarks;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::print::fields::EntryField;
+use crate::print::template::Template;
+use crate::print::text;
+
+/// List the songs that were played, oldest first
+#[derive(Args, Debug, Clone)]
+#[command(
+    after_help = "Examples:\n  jam history --limit 10\n  jam history --format '{artist}: {title}'"
+)]
+pub struct HistoryArgs {
+    /// Which room, and whom to ask
+    #[command(flatten)]
+    pub look: LookArgs,
+    /// List only this many of the most recent songs
+    #[arg(long, value_name = "SONGS")]
+    pub limit: Option<usize>,
+    /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the valid ones
+    #[arg(long, value_name = "LINE", value_parser = Template::<EntryField>::parse)]
+    pub format: Option<Template<EntryField>>,
+}
+
+impl Run for HistoryArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        let mut listing = Listing::open(options, &self.look, self.format.as_ref(), output).await?;
+        if self.format.is_none() {
+            // Without its origins, the history is still worth showing.
+            let order = read::with_played(options, &mut listing.target).await.unwrap_or_default();
+            listing.order = order.map(|it| OrderPage { played: it.played, ..OrderPage::default() });
+        }
+
+        let mut played = listing.view.room.history_at(listing.view.settled());
+        played.retain(|entry| !entry.added_by.is_announcement());
+        played.drain(..played.len().saturating_sub(self.limit.unwrap_or(usize::MAX)));
+        listing.show(&played, "nothing was played yet", || {
+            let remarks = Remarks::of(&listing.view, listing.order.as_ref());
+            text::history(&played, |entry| remarks.played_origin(entry))
+        });
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}

@@ -1,0 +1,99 @@
+//! `jam queue`
+
+use clap::Args;
+
+use super::listing::{EMPTY, Listing};
+use crate::common::look::{LookArgs, with_age};
+use crate::common::order::read;
+use crate::common::order::show::{self, Shown};
+use crate::common::room_hint::RoomHint;
+use crate::common::room_library;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::options::Options;
+use crate::print::fields::EntryField;
+use crate::print::output::Output;
+use crate::print::template::Template;
+
+/// List the queue, the current song first
+#[derive(Args, Debug)]
+#[command(
+    visible_alias = "ls",
+    after_help = "Examples:\n  jam queue\n  jam queue --all\n  jam queue --stale\n  jam queue --format '{entry} {artist}: {title}'"
+)]
+pub(crate) struct QueueArgs {
+    #[command(flatten)]
+    pub look: LookArgs,
+    /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the valid ones
+    #[arg(long, value_name = "LINE", value_parser = Template::<EntryField>::parse)]
+    pub format: Option<Template<EntryField>>,
+    /// List everything that will play, with waiting times
+    #[arg(long)]
+    pub all: bool,
+}
+
+impl Run for QueueArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        if self.all {
+            return Box::pin(all(options, &self, output)).await;
+        }
+        queue(options, &self, output).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+
+    fn room_hint(&self) -> Option<RoomHint> {
+        RoomHint::of("queue", &self.look.room)
+    }
+}
+
+async fn queue(options: &Options, args: &QueueArgs, output: Output) -> Result<(), Failure> {
+    let mut listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
+    if args.format.is_none() {
+        listing.order = read::queued(options, &mut listing.target, &listing.view).await;
+    }
+    listing.tell_live();
+    listing.show_queue();
+    if !output.is_json() && args.format.is_none() && (listing.order.is_none() || options.verbose) {
+        let cursors = room_library::read(&mut listing.target).await.unwrap_or_default().cursors;
+        cursors.iter().for_each(|cursor| output.line(room_library::cursor_text(cursor)));
+    }
+    Ok(())
+}
+
+/// `jam queue --all`
+async fn all(options: &Options, args: &QueueArgs, output: Output) -> Result<(), Failure> {
+    let mut listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
+    listing.tell_live();
+    let Some(order) = read::until(options, &mut listing.target, |_| false).await? else {
+        listing.show_queue();
+        room_library::warn_of_unqueued(&mut listing.target, output).await;
+        return Ok(());
+    };
+    let (shown, rows) =
+        (Shown::new(&listing.view, &order), order.current.iter().chain(&order.rows));
+    if let Some(format) = &args.format {
+        rows.for_each(|row| output.line(format.fill(|field| show::field(row, field))));
+    } else if output.is_json() {
+        for (at, row) in rows.enumerate() {
+            let object = shown.json(row, at == 0 && order.current.is_some());
+            output.show(
+                || with_age(object, args.look.stale, listing.view.reply.stale_ms),
+                String::new,
+            );
+        }
+    } else {
+        listing.show_table(&shown.all(), EMPTY);
+    }
+    Ok(())
+}

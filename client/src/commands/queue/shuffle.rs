@@ -1,0 +1,116 @@
+//! `jam shuffle`
+
+use std::fmt::Debug;
+
+use clap::Args;
+use jam_proto::command::Command;
+use serde_json::json;
+
+use crate::common::edit::{Edit, Editor};
+use crate::common::order::read;
+use crate::common::order_editor::OrderEditor;
+use crate::common::room_library::warn_of_unqueued;
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::options::RoomArg;
+use crate::options::target::Target;
+use crate::print::text;
+
+/// Shuffle the whole list that is playing, or else the requests
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  jam shuffle\n  jam shuffle --off")]
+pub(crate) struct ShuffleArgs {
+    #[command(flatten)]
+    pub room: RoomArg,
+    /// Go on in the list's own order
+    #[arg(long)]
+    pub off: bool,
+    /// `on` keeps a running shuffle as it is
+    #[arg(value_name = "MODE", value_parser = ["on", "off"], conflicts_with = "off")]
+    pub mode: Option<String>,
+}
+
+impl Run for ShuffleArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        let mut room = self.room.word();
+        let mut is_on = self.mode.map(|mode| mode == "on").or(self.off.then_some(false));
+        // A single word is in the room's place, even if it is the mode.
+        if is_on.is_none()
+            && let Some(mode @ ("on" | "off")) = room
+            && Target::find_if_room(options, mode, false).await?.is_none()
+        {
+            room = None;
+            is_on = Some(mode == "on");
+        }
+
+        let editor = OrderEditor::open(options, room, output).await?;
+        shuffle(editor, is_on).await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+/// Without a mode, it mixes the songs again.
+async fn shuffle(mut editor: OrderEditor<'_>, is_on: Option<bool>) -> Result<(), Failure> {
+    let list = match is_on {
+        Some(_) => read::head(editor.options, &mut editor.target).await?.and_then(|it| it.list),
+        None => None,
+    };
+    let (action, done) = match (is_on, list) {
+        (Some(true), Some(list)) if list.shuffle => {
+            ("shuffle_on", "shuffle is on already; `jam shuffle` mixes the songs again".into())
+        }
+        (Some(false), Some(list)) => {
+            let title = text::clean(&list.title);
+            ("shuffle_off", format!("shuffle is off: {title} goes on in its own order"))
+        }
+        (Some(false), None) => {
+            ("shuffle_off", "no list is playing, and the requests keep their order".into())
+        }
+        _ => return mix(&mut Editor::of(editor.options, editor.target, editor.output)).await,
+    };
+    let reply = editor.edit(action, "").await?;
+    editor.show(&reply, json!({}), done);
+    Ok(())
+}
+
+async fn mix(editor: &mut Editor<'_>) -> Result<(), Failure> {
+    let shuffle = |view: &View| {
+        let current = view.room.at(view.settled()).entry.map(|entry| entry.id);
+        let queue = view.room.queue_at(view.settled());
+        let waiting = queue.iter().filter(|entry| Some(entry.id) != current).count();
+        Edit::new(Command::Shuffle { seed: rand::random() }, shuffled(waiting))
+    };
+    let (settled, mut done) = editor.settle("shuffle", "shuffled the queue", shuffle).await?;
+    if let Some(order) = editor.order().await.filter(|_| !settled.earlier) {
+        let songs = text::count(order.from_list as usize, "song");
+        done = match order.list.map(|list| (text::clean(&list.title), list.shuffle)) {
+            Some((title, true)) => format!("shuffle is on: {songs} to come from {title}"),
+            Some((title, false)) => {
+                format!("{title} keeps its order: episodes and chapters are never shuffled")
+            }
+            None => shuffled(order.requests as usize),
+        };
+    }
+    editor.show(&settled, done);
+    warn_of_unqueued(&mut editor.target, editor.output).await;
+    Ok(())
+}
+
+fn shuffled(count: usize) -> String {
+    match count {
+        0 | 1 => "there is nothing to shuffle: fewer than two songs are waiting".to_owned(),
+        count => format!("shuffled {}", text::count(count, "song")),
+    }
+}

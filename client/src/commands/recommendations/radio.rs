@@ -1,0 +1,114 @@
+//! `jam radio`
+
+use clap::Args;
+use jam_proto::wire::v1::radio_client::RadioClient;
+use jam_proto::wire::v1::{ChangeRoomRequest, RoomCursor, RoomLibrary, StartRadioRequest};
+use serde_json::json;
+
+use super::seed;
+use crate::common::catalog::{Catalog, is_id};
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
+use crate::common::{once, order, room_library};
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::options::Options;
+use crate::options::target::Target;
+use crate::print::output::Output;
+use crate::print::text;
+
+/// Play on from a song, artist, album or playlist
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam radio\n  jam radio new order --now\n  jam radio likes\n  jam radio stop\n\nA radio replaces the list that is playing. Requests stay, and go first."
+)]
+pub(crate) struct RadioArgs {
+    /// An id, words to search for, `likes`, or `stop`; a room may come first [default: the current song]
+    #[arg(value_name = "ID")]
+    pub words: Vec<String>,
+    /// Interrupt the current song
+    #[arg(long)]
+    pub now: bool,
+}
+
+impl Run for RadioArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        let named = match self.words.first().filter(|word| !is_id(word)) {
+            Some(word) => Target::find_if_room(options, word, false).await?,
+            None => None,
+        };
+        let (mut target, words) = match named {
+            Some(target) => (target, &self.words[1..]),
+            None => (Target::find_to_play(options).await?, &self.words[..]),
+        };
+        if matches!(words, [word] if word == "stop" || word == "off") {
+            return stop(options, &mut target, output).await;
+        }
+        let asked = StartRadioRequest {
+            room: target.room.to_string(),
+            id: seed(&mut Catalog::of(options, &target)?, words, output).await?,
+            now: self.now,
+            request: String::new(),
+            user: options.user()?,
+        };
+        let starting = once::change(
+            options,
+            &mut target.cluster,
+            "the radio",
+            &asked,
+            async |node, request| {
+                let asked = StartRadioRequest { request, ..asked.clone() };
+                node.service(RadioClient::new).start(asked).await
+            },
+        );
+        room_library::show_queued(&starting.await?, output);
+        target.used(None);
+        tell_wait(&mut target, output).await;
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+/// Says so if live sound keeps the radio from being heard. The radio stands either way.
+async fn tell_wait(target: &mut Target, output: Output) {
+    if output.is_text()
+        && let Ok(view) = View::of(target).await
+        && let Some(live) = view.room.live()
+    {
+        let name = text::clean(&live.name);
+        output.remark(&format!(
+            "the radio plays after the live sound, {name}; `jam live --stop` ends that now"
+        ));
+    }
+}
+
+/// `jam radio stop`. It leaves a list and the requests alone.
+async fn stop(options: &Options, target: &mut Target, output: Output) -> Result<(), Failure> {
+    let RoomLibrary { mut cursors, autoplay, .. } = room_library::read(target).await?;
+    // A radio is listed last. Only the order tells it from a playlist with such a title.
+    let may_run = order::read::head(options, target).await?.is_none_or(|it| !it.radio.is_empty());
+    let is_radio =
+        |it: &RoomCursor| it.background && it.id.is_empty() && it.title.ends_with(" radio");
+    match cursors.pop().filter(|cursor| may_run && is_radio(cursor)) {
+        Some(radio) => {
+            let request = ChangeRoomRequest { stop_cursor: radio.cursor, ..Default::default() };
+            room_library::change(options, target, request).await?;
+            output.show(|| json!(radio), || format!("stopped {}", text::clean(&radio.title)));
+        }
+        None => output.remark("no radio is playing in this room"),
+    }
+    if autoplay {
+        output.remark("autoplay still picks songs; `jam room autoplay off` ends that");
+    }
+    Ok(())
+}

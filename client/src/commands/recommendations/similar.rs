@@ -1,0 +1,99 @@
+//! `jam similar`
+
+use clap::{Args, value_parser};
+use jam_proto::error_code::ErrorCode;
+use jam_proto::library::Selection;
+use jam_proto::wire::v1::radio_client::RadioClient;
+use jam_proto::wire::v1::{Row, SimilarReply, SimilarRequest};
+
+use super::seed;
+use crate::common::catalog::Catalog;
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::options::Options;
+use crate::options::target::Target;
+use crate::print::rows;
+
+/// In a list of both, one row in so many is an artist.
+const ROWS_PER_ARTIST: usize = 5;
+
+/// List songs and artists like a song, artist, album or playlist
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam similar\n  jam similar blue monday\n  jam similar new order --type artist"
+)]
+pub(crate) struct SimilarArgs {
+    /// An id, or words to search for [default: the current song]
+    #[arg(value_name = "ID")]
+    pub words: Vec<String>,
+    /// List only songs, or only artists
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "artist"])]
+    pub kind: Option<String>,
+    /// The most rows to list
+    #[arg(long, value_name = "N", default_value_t = 25, value_parser = value_parser!(u32).range(1..))]
+    pub limit: u32,
+}
+
+impl Run for SimilarArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        let mut catalog = Catalog::open(options).await?;
+        let words = match self.words.is_empty() {
+            true => vec![current_song(options).await?],
+            false => self.words.clone(),
+        };
+        let id = seed(&mut catalog, &words, output).await?;
+        let request =
+            SimilarRequest { id, room: String::new(), limit: self.limit, user: options.user()? };
+        let asking = catalog.cluster.ask("similar songs", async |node, _| {
+            node.service(RadioClient::new).similar(request.clone()).await
+        });
+        let SimilarReply { mut songs, mut artists } = asking.await?;
+        let limit = self.limit as usize;
+        match self.kind.as_deref() {
+            Some("song") => artists.clear(),
+            Some(_) => songs.clear(),
+            None => {
+                artists.truncate((limit / ROWS_PER_ARTIST).max(limit.saturating_sub(songs.len())))
+            }
+        }
+        songs.truncate(limit.saturating_sub(artists.len()));
+        let songs = songs.into_iter().map(|it| (it.song.unwrap_or_default(), it.reason));
+        let all = songs.chain(artists.into_iter().map(|row| (row, "A similar artist".to_owned())));
+        if output.is_json() {
+            for (row, reason) in all {
+                let mut object = rows::json(&row);
+                object["reason"] = reason.into();
+                output.show(|| object, String::new);
+            }
+        } else {
+            let listed: Vec<Row> = all.map(|(row, reason)| Row { album: reason, ..row }).collect();
+            rows::show(
+                output,
+                &listed,
+                "nothing is similar yet; genre tags, plays and playlists help",
+            );
+        }
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+/// Its id.
+async fn current_song(options: &Options) -> Result<String, Failure> {
+    let entry = View::of(&mut Target::find(options, None).await?).await?.heard_song()?.entry;
+    let silent = "nothing is playing; name a song, as in `jam similar blue monday`";
+    let entry = entry.ok_or_else(|| Failure::refused(ErrorCode::EntryUnknown, silent))?;
+    Ok(Selection::Track(entry.track).to_string())
+}

@@ -1,0 +1,65 @@
+//! `jam close`
+
+use clap::Args;
+use jam_proto::command::Command;
+
+use crate::commands::schedules;
+use crate::common::edit::Editor;
+use crate::common::prompt::confirm;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::options::complete;
+use crate::options::target::Target;
+use crate::surroundings::is_stdin_terminal;
+
+/// Close a room permanently, with its queue, history, invites and schedule
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Example:\n  jam close \"Friday night\"\n\nThis can't be undone. If that deletes scheduled times, jam asks first on a terminal, unless you give --json. The times of your personal room pass to your next one."
+)]
+pub(crate) struct CloseArgs {
+    /// The room: its code or its whole name
+    #[arg(value_name = "ROOM", add = complete::rooms())]
+    pub room: String,
+}
+
+impl Run for CloseArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+        let target = Target::find_exactly(options, &self.room).await?;
+        close(&mut Editor::of(options, target, output)).await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+async fn close(editor: &mut Editor<'_>) -> Result<(), Failure> {
+    // An operator may close a room without being allowed to look at it.
+    let schedule = schedules::at_stake(editor.options, &editor.target).await;
+    let asks = schedule.has_times && !editor.output.is_json() && is_stdin_terminal();
+    if asks {
+        let lines = schedule.lines.join("\n");
+        confirm(&format!("This room has a schedule:\n{lines}\nDelete it with the room?"), false)?;
+        editor.target.cluster.extend(editor.options.deadline);
+    }
+
+    let settled = editor.send("close", &Command::Close).await?;
+    editor.target.closed();
+    editor.show(&settled, format!("closed the room {}", editor.target.room));
+    if schedule.has_alarms {
+        editor.output.remark("your alarms stay; `jam schedule --room 'My music'` shows them");
+    }
+    if !asks && !schedule.lines.is_empty() {
+        editor.output.warn("its schedule was deleted too; set again what you still need:");
+        schedule.lines.iter().for_each(|line| editor.output.warn(line));
+    }
+    Ok(())
+}

@@ -1,0 +1,53 @@
+//! `jam rename`
+
+use clap::Args;
+use jam_proto::command::Command;
+use jam_proto::ids::check_room_name;
+
+use crate::common::edit::{Edit, Editor};
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::options::RoomArg;
+
+/// Rename a room; its code stays the same
+#[derive(Args, Debug)]
+#[command(
+    allow_missing_positional = true,
+    after_help = "Examples:\n  jam rename \"Saturday night\"\n  jam rename ABCD-EFGH-JKMN \"Saturday night\""
+)]
+pub(crate) struct RenameArgs {
+    #[command(flatten)]
+    pub room: RoomArg,
+    /// The room's name
+    #[arg(required = true)]
+    pub name: String,
+}
+
+impl Run for RenameArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+        let mut editor = Editor::open(options, self.room.word(), output).await?;
+        rename(&mut editor, self.name).await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+async fn rename(editor: &mut Editor<'_>, name: String) -> Result<(), Failure> {
+    check_room_name(&name)?;
+    let (intent, done) = (format!("rename {name}"), format!("the room is now {name}"));
+    let rename = |_: &View| Edit::new(Command::Rename { name: name.clone() }, done.clone());
+    let (settled, done) = editor.settle(&intent, &done, rename).await?;
+    editor.target.used(Some(&name));
+    editor.show(&settled, done);
+    Ok(())
+}

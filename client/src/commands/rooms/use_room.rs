@@ -1,0 +1,41 @@
+//! `jam use`: makes a room the default, or says which one is.
+
+use clap::Args;
+use serde_json::json;
+
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
+use crate::error::Failure;
+use crate::options::RoomArg;
+use crate::options::target::Target;
+use crate::print::text;
+
+/// Set the default room for later commands
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam use \"Friday night\"\n  jam use          show which room it is"
+)]
+pub(crate) struct UseArgs {
+    #[command(flatten)]
+    pub room: RoomArg,
+}
+
+impl Run for UseArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        let mut target = Target::find(options, self.room.word()).await?;
+        let view = View::by_any_node(&mut target).await?;
+        let (code, name) = (view.room.code(), view.room.name());
+        output.show(
+            || json!({"room": code.as_str(), "name": name}),
+            || format!("the default room is {} ({code})", text::clean(name)),
+        );
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+}

@@ -1,0 +1,95 @@
+//! `jam announce`
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use jam_proto::wire::v1 as wire;
+use serde_json::json;
+
+use super::{Change, Editor, show, unknown};
+use crate::common::run::{Context, Run};
+use crate::common::view::View;
+use crate::error::Failure;
+use crate::options::target::Target;
+use crate::songs::order::Plan;
+use crate::songs::prepare::Preparer;
+use crate::songs::upload::upload;
+
+/// Play a short clip between songs, next or every so many minutes
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam announce last-orders.mp3\n  jam announce happy-hour.mp3 --every 30\n  jam announce 4\n\nThe room keeps the clip. `jam schedule` shows its number, and `jam schedule remove` removes it."
+)]
+pub(crate) struct AnnounceArgs {
+    /// An audio file of at most two minutes, or the number of a clip that the room has
+    #[arg(value_name = "FILE|NUMBER")]
+    pub clip: PathBuf,
+    /// Do not play it next, but every so many minutes; 0 ends that
+    #[arg(long, value_name = "MINUTES", value_parser = clap::value_parser!(u32).range(..=1440))]
+    pub every: Option<u32>,
+    /// What listeners see while it plays [default: its title or file name]
+    #[arg(long, value_name = "TEXT")]
+    pub title: Option<String>,
+}
+
+impl Run for AnnounceArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let mut editor = Editor::new(options, Target::find(options, None).await?)?;
+        editor.announce(&self.clip, self.every, self.title.unwrap_or_default()).await
+    }
+
+    fn changes_something(&self) -> bool {
+        true
+    }
+}
+
+impl Editor<'_> {
+    async fn announce(
+        &mut self,
+        clip: &Path,
+        every_minutes: Option<u32>,
+        title: String,
+    ) -> Result<(), Failure> {
+        // Somebody who does not own the room learns that before the upload.
+        let known = self.read().await?.announcements;
+        let number = clip.to_str().and_then(|word| word.parse::<u64>().ok());
+        let track = match number {
+            Some(number) => {
+                let found = known.into_iter().find(|it| it.id == number);
+                found.ok_or_else(|| unknown("announcement", number))?.track
+            }
+            None => self.upload(clip).await?,
+        };
+        let next = every_minutes.is_none();
+        let asked =
+            wire::AnnounceRequest { track, title, every_minutes, next, ..Default::default() };
+        let reply = self.send(Change::Announce(asked)).await?;
+        let clips = reply.schedule.unwrap_or_default().announcements;
+        let saved = clips.into_iter().find(|clip| clip.id == reply.id);
+        let saved = saved.unwrap_or(wire::Announcement { id: reply.id, ..Default::default() });
+        self.output.show(|| json!(saved), || show::announcement(&saved));
+        if next {
+            let view = View::of(&mut self.target).await.ok();
+            let waits = view.is_some_and(|view| view.room.current_live().is_some());
+            self.output.remark(if waits {
+                "it waits for the live sound; `jam skip` ends that"
+            } else {
+                "it is next in the queue"
+            });
+        }
+        Ok(())
+    }
+
+    /// Returns the track in hex.
+    async fn upload(&mut self, file: &Path) -> Result<String, Failure> {
+        let plan = Plan::of(&[file.to_owned()])?;
+        if plan.files.len() != 1 {
+            return Err(Failure::Usage("an announcement is one audio file".to_owned()));
+        }
+        let song = Preparer::default().prepare(&plan, 0).await?;
+        let uploaded =
+            upload(&mut self.target.cluster, &song, self.options.deadline, |_| {}).await?;
+        Ok(hex::encode(uploaded.track.id))
+    }
+}

@@ -1,0 +1,296 @@
+//! `jam schedule`
+
+use clap::{Args, Subcommand, ValueEnum};
+use jam_proto::library::Selection;
+use jam_proto::playlists::LIKES;
+use jam_proto::wire::v1 as wire;
+use jiff::civil::Time;
+use serde_json::json;
+
+use super::{Change, Editor, show, unknown};
+use crate::common::catalog::{Catalog, is_id};
+use crate::common::run::{Context, Run};
+use crate::common::stations;
+use crate::common::view::View;
+use crate::error::Failure;
+use crate::options::target::Target;
+use crate::print::output::unwritten;
+use crate::print::{schedule, text};
+
+/// Start, end or pause the music at weekly times
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam schedule start 7:00 Morning --days weekdays --on Bedroom --speaker-volume 30\n  jam schedule last-song 1:45 --days sat,sun\n  jam schedule pause 23:00\n  jam schedule\n\nA start that is over ten minutes late does not fire. `jam schedule` then says why."
+)]
+pub(crate) struct ScheduleArgs {
+    #[command(subcommand)]
+    pub verb: Option<TimeVerb>,
+}
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum TimeVerb {
+    /// Show the times, the announcements, and what did not fire
+    #[command(after_help = "Example:\n  jam schedule list")]
+    List,
+    /// Start music, also after the last song
+    #[command(
+        after_help = "Examples:\n  jam schedule start 7:00 Morning --on Bedroom --speaker-volume 30\n  jam schedule start 17:00 --all --shuffle --days fri,sat"
+    )]
+    Start(StartArgs),
+    /// Call the last song
+    #[command(after_help = "Example:\n  jam schedule last-song 1:45 --days sat,sun")]
+    LastSong(When),
+    /// Pause the room
+    #[command(after_help = "Example:\n  jam schedule pause 23:00 --zone Europe/Berlin")]
+    Pause(When),
+    /// Keep a time, but stop it from firing
+    #[command(after_help = "Example:\n  jam schedule off 2")]
+    Off {
+        /// Its number in `jam schedule`
+        number: u64,
+    },
+    /// Let a time fire again
+    #[command(after_help = "Example:\n  jam schedule on 2")]
+    On {
+        /// Its number in `jam schedule`
+        number: u64,
+    },
+    /// Remove a time or an announcement
+    #[command(after_help = "Example:\n  jam schedule remove 2")]
+    Remove {
+        /// Its number in `jam schedule`
+        number: u64,
+    },
+    /// Show the times that did not fire, and forget them
+    #[command(after_help = "Example:\n  jam schedule dismiss")]
+    Dismiss,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct When {
+    /// The time of day on a 24-hour clock, such as 7:00 or 23:30
+    #[arg(value_name = "TIME", value_parser = minute_of_day)]
+    pub minute: u32,
+    /// The days, by the calendar: 1:00 in Friday's night is on Saturday
+    #[arg(
+        long,
+        value_enum,
+        value_name = "DAY,…",
+        value_delimiter = ',',
+        ignore_case = true,
+        default_value = "daily"
+    )]
+    pub days: Vec<Days>,
+    /// The time zone, such as Europe/Berlin [default: this machine's]
+    #[arg(long, value_name = "NAME")]
+    pub zone: Option<String>,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct StartArgs {
+    #[command(flatten)]
+    pub when: When,
+    /// A playlist, album, artist, genre, song or saved station, by words or by id; `likes`; or `daily mix` [default: the room plays on]
+    #[arg(value_name = "WORDS")]
+    pub words: Vec<String>,
+    /// Play the whole library
+    #[arg(long, conflicts_with = "words")]
+    pub all: bool,
+    /// Play it in random order; without words, play the whole library so
+    #[arg(long)]
+    pub shuffle: bool,
+    /// Also play on this `jam host`, headless player or bridge; may be repeated
+    #[arg(long = "on", value_name = "SPEAKER")]
+    pub speakers: Vec<String>,
+    // Under the name `--volume`, it would get the default that the config file has for players.
+    /// The volume of those speakers, from 0 to 100 [default: as it is then]
+    #[arg(long, alias = "volume", value_name = "PERCENT", requires = "speakers", value_parser = clap::value_parser!(u32).range(..=100))]
+    pub speaker_volume: Option<u32>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum Days {
+    #[value(alias = "monday")]
+    Mon,
+    #[value(alias = "tuesday")]
+    Tue,
+    #[value(alias = "wednesday")]
+    Wed,
+    #[value(alias = "thursday")]
+    Thu,
+    #[value(alias = "friday")]
+    Fri,
+    #[value(alias = "saturday")]
+    Sat,
+    #[value(alias = "sunday")]
+    Sun,
+    #[value(alias = "mon-fri")]
+    Weekdays,
+    #[value(alias = "sat-sun")]
+    Weekends,
+    Daily,
+}
+
+impl Days {
+    /// From 1 for Monday.
+    pub fn numbers(self) -> std::ops::RangeInclusive<u32> {
+        match self {
+            Self::Weekdays => 1..=5,
+            Self::Weekends => 6..=7,
+            Self::Daily => 1..=7,
+            day => day as u32 + 1..=day as u32 + 1,
+        }
+    }
+}
+
+impl Run for ScheduleArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        let verb = self.verb.unwrap_or(TimeVerb::List);
+        let target = match verb {
+            // An account that has used no room yet sets its alarm in its personal room.
+            TimeVerb::Start(_) => Target::find_to_play(options).await?,
+            _ => Target::find(options, None).await?,
+        };
+        Editor::new(options, target)?.times(verb).await
+    }
+
+    fn changes_something(&self) -> bool {
+        !matches!(self.verb, None | Some(TimeVerb::List))
+    }
+}
+
+impl Editor<'_> {
+    async fn times(&mut self, verb: TimeVerb) -> Result<(), Failure> {
+        let time = match verb {
+            TimeVerb::List => {
+                show::all(&self.read().await?, self.output);
+                return Ok(());
+            }
+            TimeVerb::Remove { number } => return self.remove(number).await,
+            TimeVerb::Dismiss => return self.dismiss().await,
+            TimeVerb::Start(args) => self.start(args).await?,
+            TimeVerb::LastSong(when) => weekly("last-song", when)?,
+            TimeVerb::Pause(when) => weekly("pause", when)?,
+            TimeVerb::On { number } => wire::WeeklyTime { off: false, ..self.time(number).await? },
+            TimeVerb::Off { number } => wire::WeeklyTime { off: true, ..self.time(number).await? },
+        };
+        let reply = self.send(Change::Save(time)).await?;
+        let schedule = reply.schedule.unwrap_or_default();
+        let saved = schedule.times.iter().find(|time| time.id == reply.id).cloned();
+        let saved = saved.unwrap_or(wire::WeeklyTime { id: reply.id, ..Default::default() });
+        self.output.show(|| json!(saved), || show::time(&saved, &schedule));
+        show::warnings(&saved, &schedule).iter().for_each(|warning| self.output.warn(warning));
+        // The default room may not be the one that the user has in mind.
+        if let Ok(view) = View::of(&mut self.target).await {
+            self.output.remark(&format!("saved in {}", text::clean(view.room.name())));
+        }
+        Ok(())
+    }
+
+    /// The id of the music that words stand for.
+    async fn music(&self, words: &str) -> Result<String, Failure> {
+        if words.replace(' ', "-").eq_ignore_ascii_case(wire::WeeklyTime::DAILY_MIX) {
+            return Ok(wire::WeeklyTime::DAILY_MIX.to_owned());
+        }
+        let mut catalog = Catalog::of(self.options, &self.target)?;
+        let best = catalog.search_widely(words, ("", &["genre"]), 0, 1).await?.rows.pop();
+        let full_match = best.filter(|row| !row.close);
+        // As in `jam play`, a whole title goes first, and then the whole name of a station.
+        if full_match.as_ref().is_none_or(|row| row.title.to_lowercase() != words.to_lowercase()) {
+            let found = stations::matching(self.options, &mut catalog.cluster, words).await;
+            // A guest has no stations.
+            let found = found.unwrap_or_default();
+            let is_named = found.iter().any(|station| stations::is_named(station, words));
+            if is_named || !found.is_empty() && full_match.is_none() {
+                return Ok(stations::choose(&found, words)?.id.clone());
+            }
+        }
+        Ok(catalog.best_match(words, "").await?.id)
+    }
+
+    async fn start(&self, args: StartArgs) -> Result<wire::WeeklyTime, Failure> {
+        let words = args.words.join(" ");
+        let list = if words.is_empty() && (args.all || args.shuffle) {
+            Selection::Library.to_string()
+        } else if words.is_empty() || words == LIKES || is_id(&words) || stations::is_id(&words) {
+            words
+        } else {
+            self.music(&words).await?
+        };
+        let by_name = |name| wire::ScheduledSpeaker { id: String::new(), name };
+        Ok(wire::WeeklyTime {
+            list,
+            shuffle: args.shuffle,
+            speakers: args.speakers.into_iter().map(by_name).collect(),
+            volume: args.speaker_volume,
+            ..weekly("start", args.when)?
+        })
+    }
+
+    async fn time(&mut self, number: u64) -> Result<wire::WeeklyTime, Failure> {
+        let time = self.read().await?.times.into_iter().find(|time| time.id == number);
+        let time = time.ok_or_else(|| unknown("time", number))?;
+        // These change by themselves, and would make a second run of this command another request.
+        Ok(wire::WeeklyTime { next_unix: 0, fired_unix: 0, ..time })
+    }
+
+    async fn remove(&mut self, number: u64) -> Result<(), Failure> {
+        self.send(Change::Remove(number)).await?;
+        self.output.show(|| json!({"removed": number}), || format!("removed {number}"));
+        Ok(())
+    }
+
+    /// Only misses that were printed are dismissed, so none is lost unread.
+    async fn dismiss(&mut self) -> Result<(), Failure> {
+        let misses = self.read().await?.misses;
+        misses.iter().for_each(|miss| self.output.show(|| json!(miss), || schedule::miss(miss)));
+        match misses.last() {
+            None => self.output.remark("no time was missed"),
+            Some(_) if unwritten().is_some() => {}
+            Some(last) => {
+                self.send(Change::Dismiss(last.number)).await?;
+                self.output.remark("dismissed");
+            }
+        }
+        Ok(())
+    }
+}
+
+fn weekly(action: &str, when: When) -> Result<wire::WeeklyTime, Failure> {
+    let own_zone = || Some(jiff::tz::TimeZone::try_system().ok()?.iana_name()?.to_owned());
+    let zone = when.zone.or_else(own_zone).ok_or_else(|| {
+        let advice = "this machine's time zone has no name; give one, such as --zone Europe/Berlin";
+        Failure::Usage(advice.to_owned())
+    })?;
+    Ok(wire::WeeklyTime {
+        days: when.days.iter().flat_map(|days| days.numbers()).collect(),
+        minute: when.minute,
+        zone,
+        action: action.to_owned(),
+        ..Default::default()
+    })
+}
+
+fn minute_of_day(text: &str) -> Result<u32, String> {
+    let time = Time::strptime("%H:%M", text)
+        .map_err(|_| "must be a time from 0:00 to 23:59, such as 7:30".to_owned())?;
+    Ok(60 * u32::from(time.hour().unsigned_abs()) + u32::from(time.minute().unsigned_abs()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_has_hours_and_minutes() {
+        assert_eq!(
+            ["0:00", "7:05", "07:05", "23:59"].map(minute_of_day),
+            [0, 425, 425, 1439].map(Ok)
+        );
+        for wrong in ["", "7", "24:00", "7:60", "7:00 pm", "7:00:30"] {
+            assert!(minute_of_day(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! `jam completions`
+
+use std::io::{Write, stdout};
+
+use clap::Args;
+use clap_complete::env::Shells;
+
+use super::unwritten;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+
+/// The variable by which a shell asks for completions; the library's own.
+const VARIABLE: &str = "COMPLETE";
+/// The library's function for bash neither removes backslashes from the typed word nor quotes its answers.
+const BASH_QUOTING: &str = r#"_jam_complete() {
+    local word
+    IFS= read word <<<"$2"
+    _clap_complete_jam "$1" "$word" "$3"
+    if [[ ${COMPREPLY[*]-} = */* || $(printf %s "${COMPREPLY[@]-}") = *[![:alnum:]_=:.-]* ]]; then
+        compopt -o filenames 2>/dev/null
+    fi
+}
+eval "$(complete -p jam | sed s/_clap_complete_jam/_jam_complete/)"
+"#;
+
+/// Print a shell completion script for commands, rooms and songs
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  source <(jam completions bash)\n  source <(jam completions zsh)\n  jam completions fish | source"
+)]
+pub(crate) struct CompletionsArgs {
+    /// The shell
+    #[arg(value_enum)]
+    pub shell: Shell,
+}
+
+/// The shells that complete words.
+#[derive(clap::ValueEnum, Debug, Clone, Copy)]
+pub enum Shell {
+    /// GNU Bash
+    Bash,
+    /// fish
+    Fish,
+    /// Z shell
+    Zsh,
+}
+
+impl Run for CompletionsArgs {
+    async fn run(self, _: Context<'_>) -> Result<(), Failure> {
+        let name = match self.shell {
+            Shell::Bash => "bash",
+            Shell::Fish => "fish",
+            Shell::Zsh => "zsh",
+        };
+        let mut script = Vec::new();
+        let shells = Shells::builtins();
+        let completer = shells.completer(name).expect("the library has these three");
+        let written = completer.write_registration(VARIABLE, "jam", "jam", "jam", &mut script);
+        if name == "bash" {
+            script.extend(BASH_QUOTING.bytes());
+        }
+        written.and_then(|()| stdout().write_all(&script)).map_err(unwritten)
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+}

@@ -1,0 +1,55 @@
+//! `jam man`
+
+use std::io::{Write, stdout};
+
+use clap::{Args, Command};
+use clap_mangen::Man;
+
+use super::unwritten;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+
+/// Print the manual page of a command
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam man | man -l -\n  jam man add | man -l -\n  jam man cluster-backup | man -l -"
+)]
+pub(crate) struct ManArgs {
+    /// The command [default: `jam` itself]
+    pub command: Option<String>,
+}
+
+impl Run for ManArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let mut jam = jam_cli::with_rules((context.parser)());
+        // Each subcommand then knows its whole name, and the options that all have.
+        jam.build();
+        let mut command = match self.command {
+            None => jam,
+            Some(name) => find(&jam, &name.replace(' ', "-")).cloned().ok_or_else(|| {
+                Failure::Usage(format!(
+                    "there is no command '{}'; see `jam help`",
+                    name.escape_debug()
+                ))
+            })?,
+        };
+        // The library's own synopsis lists every global option, without its value.
+        let usage = command.render_usage().to_string();
+        let command = command.override_usage(usage.trim_start_matches("Usage: ").to_owned());
+        let mut page = Vec::new();
+        let written = Man::new(command).render(&mut page);
+        written.and_then(|()| stdout().write_all(&page)).map_err(unwritten)
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+}
+
+/// Finds a nested command by the name of its page, such as `cluster-backup`. Commands may have hyphens of their own.
+fn find<'a>(parent: &'a Command, name: &str) -> Option<&'a Command> {
+    parent.find_subcommand(name).or_else(|| {
+        name.match_indices('-')
+            .find_map(|(at, _)| find(parent.find_subcommand(&name[..at])?, &name[at + 1..]))
+    })
+}

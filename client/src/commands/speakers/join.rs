@@ -1,0 +1,44 @@
+//! `jam join`
+
+use clap::Args;
+
+use super::player::speaker_name;
+use crate::commands::people;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::{FirstRoom, Identity, join_as};
+use crate::listener::speaker::Start;
+use crate::options::RoomArg;
+use crate::options::player_args::{ChannelArg, PlayerArgs};
+use crate::options::value_sources::ValueSources;
+
+/// Listen to a room
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam join\n  jam join 'https://jam.example.net/j/ABCD-EFGH-JKMN#…' --user Sam     as a guest\n  jam join ABCD-EFGH-JKMN --output wav:heard.wav --headless --for 20s\n\nIn a terminal it fills the screen: 1 to 5 choose a view, ? shows all keys, q quits.\nKeys for everybody in the room: Space pauses, n skips, v votes to skip, b goes back, the arrows ← and → move by 10 s.\nKeys for you alone: + and - change the volume, m mutes."
+)]
+pub(crate) struct JoinArgs {
+    #[command(flatten)]
+    pub sources: ValueSources,
+    #[command(flatten)]
+    pub room: RoomArg,
+    #[command(flatten)]
+    pub player: PlayerArgs,
+    #[command(flatten)]
+    pub channel: ChannelArg,
+}
+
+impl Run for JoinArgs {
+    async fn run(mut self, context: Context<'_>) -> Result<(), Failure> {
+        self.player.choose(&self.sources, &self.channel);
+        let options = &people::follow_link(context.typed, &mut self.room).await?;
+
+        let room = FirstRoom::Named(self.room.word());
+        let identity = Identity::new(speaker_name(options, "jam join"), Start::Sounding);
+        join_as(options, room, &self.player, identity, context.screen, context.output()).await
+    }
+
+    fn changes_something(&self) -> bool {
+        false
+    }
+}

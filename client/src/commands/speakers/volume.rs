@@ -1,0 +1,112 @@
+//! `jam volume`
+
+use std::time::Duration;
+
+use clap::Args;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::bridges_client::BridgesClient;
+use tokio::time::timeout;
+
+use super::list::{self, adjust, connect, named, print};
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::net::connection::ClusterConnection;
+use crate::options::Options;
+
+/// Show or set the volume of your playing devices
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Examples:\n  jam volume 40\n  jam volume +10 --on kitchen\n  jam volume mute"
+)]
+pub(crate) struct VolumeArgs {
+    /// From 0 to 100, a step such as +5 or -5, mute or unmute
+    #[arg(allow_negative_numbers = true, value_name = "VOLUME", value_parser = volume_change)]
+    pub change: Option<VolumeChange>,
+    /// Only this speaker, by its name or id from `jam speakers`
+    #[arg(long, value_name = "NAME")]
+    pub on: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum VolumeChange {
+    To(u32),
+    By(i32),
+    Muted(bool),
+}
+
+impl Run for VolumeArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+
+        let Self { change, on } = self;
+        let mut cluster = connect(options).await?;
+        let mut list = list::read(&mut cluster).await?;
+        let chosen = match on {
+            Some(name) => vec![named(&list, &name)?],
+            None => list
+                .speakers
+                .iter()
+                .filter(|it| it.sounds && it.room == list.room)
+                .cloned()
+                .collect(),
+        };
+        if chosen.is_empty() {
+            let why =
+                "none of your devices has the sound; start `jam listen`, or name one with --on";
+            return Err(Failure::refused(ErrorCode::Invalid, why));
+        }
+        for speaker in &chosen {
+            let (volume, muted) = match change {
+                Some(VolumeChange::To(volume)) => (Some(volume), None),
+                Some(VolumeChange::By(step)) => {
+                    (Some(speaker.volume.saturating_add_signed(step).min(100)), None)
+                }
+                Some(VolumeChange::Muted(muted)) => (None, Some(muted)),
+                None => break,
+            };
+            let set = wire::AdjustSpeakerRequest {
+                speaker: speaker.id.clone(),
+                volume,
+                muted,
+                ..Default::default()
+            };
+            list = adjust(&mut cluster, set).await?;
+        }
+        print(options, &list, |speaker| chosen.iter().any(|it| it.id == speaker.id));
+        if change == Some(VolumeChange::Muted(true)) && !options.json {
+            mention_bridges(options, &mut cluster, chosen[0].room.clone()).await;
+        }
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        self.change.is_some()
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}
+
+/// Only a hint, so it neither fails nor waits for long.
+async fn mention_bridges(options: &Options, cluster: &mut ClusterConnection, room: String) {
+    let asked = wire::ListBridgesRequest { room, user: options.user().unwrap_or_default() };
+    let answer = cluster.ask("the bridges", async |node, _| {
+        node.service(BridgesClient::new).list(asked.clone()).await
+    });
+    let Ok(Ok(list)) = timeout(Duration::from_secs(1), answer).await else { return };
+    if list.bridges.iter().flat_map(|bridge| &bridge.devices).any(|it| it.state == "playing") {
+        options.output().remark("network speakers play on; use `jam bridge devices off all`");
+    }
+}
+
+fn volume_change(text: &str) -> Result<VolumeChange, String> {
+    match (text, text.trim_end_matches('%').parse::<i32>()) {
+        ("mute" | "unmute", _) => Ok(VolumeChange::Muted(text == "mute")),
+        (_, Ok(step @ -100..=100)) if text.starts_with(['+', '-']) => Ok(VolumeChange::By(step)),
+        (_, Ok(percent @ 0..=100)) => Ok(VolumeChange::To(percent.unsigned_abs())),
+        _ => Err("must be from 0 to 100, a step such as +5 or -5, mute or unmute".into()),
+    }
+}

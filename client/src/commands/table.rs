@@ -1,0 +1,113 @@
+//! Turns the table of commands into the tree that clap parses.
+
+use futures_util::FutureExt;
+use futures_util::future::LocalBoxFuture;
+
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+
+/// A section of `jam --help`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Group {
+    Room,
+    Playback,
+    Listening,
+    Live,
+    Offline,
+    History,
+    Queue,
+    Library,
+    Playlist,
+    Recommendation,
+    Podcast,
+    Station,
+    Party,
+    Schedule,
+    Member,
+    Account,
+    Operator,
+    Shell,
+}
+
+/// In the order of the help.
+pub(crate) const HEADINGS: &[(Group, &str)] = &[
+    (Group::Room, "Room commands"),
+    (Group::Playback, "Playback commands"),
+    (Group::Listening, "Listening commands"),
+    (Group::Live, "Live sound commands"),
+    (Group::Offline, "Offline commands"),
+    (Group::History, "History commands"),
+    (Group::Queue, "Queue commands"),
+    (Group::Library, "Library commands"),
+    (Group::Playlist, "Playlist commands"),
+    (Group::Recommendation, "Recommendation commands"),
+    (Group::Podcast, "Podcast commands"),
+    (Group::Station, "Station commands"),
+    (Group::Party, "Party commands"),
+    (Group::Schedule, "Schedule commands"),
+    (Group::Member, "Guest and member commands"),
+    (Group::Account, "Account commands"),
+    (Group::Operator, "Operator commands"),
+    (Group::Shell, "Shell commands"),
+];
+
+/// Where `jam --help` lists a command.
+pub(crate) struct HelpEntry {
+    /// The name of its variant.
+    pub variant: &'static str,
+    pub group: Group,
+    /// Commands with the same position keep the order of the table.
+    pub position: u8,
+}
+
+impl HelpEntry {
+    pub fn is_for(&self, command: &clap::Command) -> bool {
+        command.get_name().replace('-', "").eq_ignore_ascii_case(self.variant)
+    }
+}
+
+/// Each command's future is built in a stack frame of its own. Unoptimised, one frame for all of
+/// them would be as large as their sum.
+pub(super) fn start<'a>(
+    args: impl Run + 'a,
+    context: Context<'a>,
+) -> LocalBoxFuture<'a, Result<(), Failure>> {
+    args.run(context).boxed_local()
+}
+
+macro_rules! commands {
+    ($($variant:ident($args:ty) in $group:ident at $position:literal,)*) => {
+        /// What `jam` does.
+        #[derive(clap::Subcommand, Debug)]
+        #[allow(clippy::large_enum_variant, reason = "a process has one")]
+        pub(crate) enum JamCommand {
+            $($variant($args),)*
+        }
+
+        pub(crate) const HELP_ENTRIES: &[table::HelpEntry] = &[$(table::HelpEntry {
+            variant: stringify!($variant),
+            group: table::Group::$group,
+            position: $position,
+        },)*];
+
+        impl JamCommand {
+            pub fn args(&self) -> &dyn $crate::common::run::Run {
+                match self {
+                    $(Self::$variant(args) => args,)*
+                }
+            }
+
+            pub async fn run(
+                self,
+                context: $crate::common::run::Context<'_>,
+            ) -> Result<(), $crate::error::Failure> {
+                let running = match self {
+                    $(Self::$variant(args) => table::start(args, context),)*
+                };
+                running.await
+            }
+        }
+    };
+}
+
+pub(super) use commands;

@@ -1,0 +1,71 @@
+//! `jam wishes`. Only wishes that were printed are removed, so none is lost unread.
+
+use clap::Args;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::party_client::PartyClient;
+use serde_json::json;
+
+use crate::common::once;
+use crate::common::run::{Context, Run};
+use crate::error::Failure;
+use crate::join::JobKind;
+use crate::print::output::unwritten;
+use crate::print::text;
+
+/// List or clear the songs that your guests have wished for
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  jam wishes\n  jam wishes --remove 3\n  jam wishes --clear")]
+pub(crate) struct WishesArgs {
+    /// Remove the wishes with these numbers
+    #[arg(long, value_name = "NUMBER", num_args = 1..)]
+    pub remove: Vec<u64>,
+    /// List all wishes, and remove them
+    #[arg(long, conflicts_with = "remove")]
+    pub clear: bool,
+}
+
+impl Run for WishesArgs {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure> {
+        let options = &context.logged_in();
+        let output = context.output();
+
+        let Self { remove, clear } = self;
+        let (mut cluster, user) = (options.find().await?, options.user()?);
+        let asking = cluster.ask("the wish list", async |node, _| {
+            node.service(PartyClient::new).wishes(wire::WishesRequest { user: user.clone() }).await
+        });
+        let mut wishes = asking.await?.wishes;
+        if let Some(id) = remove.iter().find(|id| wishes.iter().all(|wish| wish.id != **id)) {
+            let message = format!("there is no wish {id}; `jam wishes` lists them");
+            return Err(Failure::refused(ErrorCode::ItemUnknown, message));
+        }
+        wishes.retain(|wish| remove.is_empty() || remove.contains(&wish.id));
+        for wish in &wishes {
+            let by = if wish.by.is_empty() { "someone".to_owned() } else { wish.by.join(", ") };
+            let line =
+                || format!("{:>3}  {} ({})", wish.id, text::clean(&wish.text), text::clean(&by));
+            output.show(|| json!(wish), line);
+        }
+        if wishes.is_empty() {
+            output.remark("your wish list is empty; guests add to it when a search finds nothing");
+        } else if (clear || !remove.is_empty()) && unwritten().is_none() {
+            let ids = wishes.iter().map(|wish| wish.id).collect();
+            let asked = wire::RemoveWishesRequest { ids, user, ..Default::default() };
+            let removing = once::send(options, &mut cluster, "the wish list", async |node| {
+                node.service(PartyClient::new).remove_wishes(asked.clone()).await
+            });
+            removing.await?;
+            output.remark("removed from the wish list");
+        }
+        Ok(())
+    }
+
+    fn changes_something(&self) -> bool {
+        self.clear || !self.remove.is_empty()
+    }
+
+    fn on_screen(&self) -> Option<JobKind> {
+        Some(JobKind::Other)
+    }
+}

@@ -1,0 +1,44 @@
+//! What `jam add` is asked to do. Other commands that queue songs ask in the same way.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+/// Its `Debug` form names the saved request id of a command whose outcome is unknown, so it must
+/// not change.
+#[derive(Debug, Default)]
+pub(crate) struct AddItems {
+    pub room: Option<String>,
+    /// Without `--find`, `--item` and `--all`: files, ids or words, perhaps after a room.
+    pub words: Vec<PathBuf>,
+    pub next: bool,
+    pub dry_run: bool,
+    pub flags: ItemFlags,
+}
+
+#[derive(Args, Debug, Default)]
+pub(crate) struct ItemFlags {
+    /// Add the library's best match for these words
+    #[arg(long, value_name = "WORDS", num_args = 1..)]
+    pub find: Vec<String>,
+    /// Add this song, album, artist, genre or playlist of the library; may be repeated
+    #[arg(long, value_name = "ID")]
+    pub item: Vec<String>,
+    /// Play the whole library; songs that people add go ahead of it
+    #[arg(long)]
+    pub all: bool,
+    /// Play what is added at once
+    #[arg(long)]
+    pub now: bool,
+    /// Play what is added in random order
+    #[arg(long)]
+    pub shuffle: bool,
+}
+
+impl ItemFlags {
+    /// How many of `--find`, `--item` and `--all` are given.
+    pub fn selections(&self) -> usize {
+        let given = [!self.find.is_empty(), !self.item.is_empty(), self.all];
+        given.into_iter().filter(|is_given| *is_given).count()
+    }
+}

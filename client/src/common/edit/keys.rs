@@ -1,0 +1,56 @@
+//! Keys of `jam join` that change the room.
+
+use std::rc::Rc;
+
+use futures_util::FutureExt;
+use jam_proto::time::Flicks;
+use tokio::sync::Mutex;
+
+use super::Editor;
+use crate::error::Failure;
+use crate::join::{Edit, Pressed, RoomKey, Submit};
+use crate::options::target::Target;
+use crate::options::{Options, SeekTo};
+use crate::print::output::Output;
+
+/// Sends the edits that keys stand for, all over the connection of `target`. The room itself tells what came of them.
+pub(crate) fn edits(options: &Options, target: Target) -> Edit<'_> {
+    let editor = Rc::new(Mutex::new(Editor::of(options, target, Output::silent())));
+    Box::new(move |pressed| {
+        let editor = editor.clone();
+        let pressing = async move {
+            let mut editor = editor.lock().await;
+            let result = press(&mut editor, pressed).await;
+            editor.release();
+            result
+        };
+        pressing.boxed_local()
+    })
+}
+
+/// The same for commands that are complete already.
+pub(crate) fn submit(options: &Options, target: Target) -> Submit<'_> {
+    let editor = Rc::new(Mutex::new(Editor::of(options, target, Output::silent())));
+    Box::new(move |command, seen| {
+        let editor = editor.clone();
+        let submitting = async move {
+            let mut editor = editor.lock().await;
+            editor.go_on(seen).await;
+            let sent = editor.send(&format!("{command:?}"), &command).await;
+            editor.release();
+            Ok(sent?.reply)
+        };
+        submitting.boxed_local()
+    })
+}
+
+async fn press(editor: &mut Editor<'_>, pressed: Pressed) -> Result<(), Failure> {
+    editor.go_on(pressed.seen).await;
+    match pressed.key {
+        RoomKey::Toggle => editor.toggle().await,
+        RoomKey::Skip => editor.skip(pressed.skips).await,
+        RoomKey::Vote => editor.vote(pressed.skips).await,
+        RoomKey::Back => editor.back().await,
+        RoomKey::Seek { secs } => editor.seek(SeekTo::By(Flicks::from_secs(secs))).await,
+    }
+}

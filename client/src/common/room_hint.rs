@@ -1,0 +1,46 @@
+//! Advice for a word that people type where a command takes a room.
+
+use crate::error::Failure;
+use crate::options::RoomArg;
+
+/// What to say if the word in the place of a command's room turns out to be no room.
+pub(crate) struct RoomHint {
+    word: String,
+    advice: String,
+}
+
+impl RoomHint {
+    pub fn of(command: &str, room: &RoomArg) -> Option<Self> {
+        let word = room.word()?;
+        let advice = for_argument(command, word)?;
+        Some(Self { word: word.to_owned(), advice })
+    }
+
+    /// Replaces the advice of a failure that is about the word.
+    pub fn apply(&self, failure: Failure) -> Failure {
+        match failure {
+            Failure::Usage(message) if message.contains(&format!("'{}'", self.word)) => {
+                let problem = message.split(';').next().unwrap_or_default();
+                Failure::Usage(format!("{problem}; {}", self.advice))
+            }
+            other => other,
+        }
+    }
+}
+
+pub(crate) fn for_argument(command: &str, word: &str) -> Option<String> {
+    match (command, word) {
+        ("queue", "add" | "clear" | "move" | "remove" | "rm" | "shuffle") => {
+            Some(format!("did you mean `jam {word}`?"))
+        }
+        ("queue", "all" | "list" | "show") => Some("did you mean `jam queue --all`?".to_owned()),
+        ("clear", "all" | "queue") => Some("did you mean `jam clear`?".to_owned()),
+        ("skip" | "back", _) if word.parse::<u64>().is_ok() => Some(format!(
+            "`jam {command}` moves by one song, and `jam play ENTRY` goes to any entry of `jam queue`"
+        )),
+        ("vote", _) if word.parse::<u64>().is_ok() => Some(format!(
+            "`jam vote` votes to skip the current song, and `jam upvote {word}` upvotes a request"
+        )),
+        _ => None,
+    }
+}

@@ -1,0 +1,56 @@
+//! What each command implements, and what it is given.
+
+use super::room_hint::RoomHint;
+use crate::error::Failure;
+use crate::join::{Commands, JobKind};
+use crate::options::Options;
+use crate::print::output::Output;
+
+/// The arguments of a command, which carry it out.
+pub(crate) trait Run {
+    async fn run(self, context: Context<'_>) -> Result<(), Failure>
+    where
+        Self: Sized;
+
+    /// Whether it changes something that lasts, so that it must not be run again to see its result.
+    fn changes_something(&self) -> bool;
+
+    /// How the full screen treats it. `None`: it needs a shell, because it reads the keyboard,
+    /// never ends, changes who the user is, or is not about the screen's room.
+    fn on_screen(&self) -> Option<JobKind> {
+        None
+    }
+
+    /// Refuses a combination of arguments that clap's attributes cannot rule out.
+    fn check_usage(&self) -> Result<(), &'static str> {
+        Ok(())
+    }
+
+    /// Advice for a word in the room's place that is more likely a guess at the syntax.
+    fn room_hint(&self) -> Option<RoomHint> {
+        None
+    }
+}
+
+/// What a command gets besides its own arguments.
+#[derive(Clone, Copy)]
+pub(crate) struct Context<'a> {
+    /// The global options without a login, since a link may lead to another cluster than the last
+    /// login's.
+    pub typed: &'a Options,
+    /// For a command that starts a player.
+    pub screen: Commands,
+    /// Builds the parser of all commands.
+    pub parser: fn() -> clap::Command,
+}
+
+impl Context<'_> {
+    /// The global options with the login that they lead to.
+    pub fn logged_in(&self) -> Options {
+        self.typed.logged_in()
+    }
+
+    pub fn output(&self) -> Output {
+        self.typed.output()
+    }
+}

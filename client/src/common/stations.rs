@@ -1,0 +1,129 @@
+//! Finds the user's saved stations, and tunes a room in to one.
+
+use jam_proto::error_code::ErrorCode;
+use jam_proto::live;
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::live_client::LiveClient;
+use jam_proto::wire::v1::stations_client::StationsClient;
+use serde_json::json;
+
+use super::once;
+use crate::error::Failure;
+use crate::net::connection::ClusterConnection;
+use crate::options::Options;
+use crate::options::target::Target;
+use crate::print::output::Output;
+use crate::print::text;
+
+/// Of the stations that match ambiguous words.
+const CHOICES_MAX: usize = 5;
+
+pub(crate) fn is_id(word: &str) -> bool {
+    word.strip_prefix("station-").is_some_and(|number| number.parse::<u64>().is_ok())
+}
+
+/// Whether `words` are its id or its whole name.
+pub(crate) fn is_named(station: &wire::Station, words: &str) -> bool {
+    station.id == words || station.name.to_lowercase() == words.trim().to_lowercase()
+}
+
+/// The best match first, or without words all by name.
+pub(crate) async fn matching(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    words: &str,
+) -> Result<Vec<wire::Station>, Failure> {
+    let asked = wire::ListStationsRequest { words: words.to_owned(), user: options.user()? };
+    let asking = cluster.ask("your stations", async |node, _| {
+        node.service(StationsClient::new).list(asked.clone()).await
+    });
+    Ok(asking.await?.stations)
+}
+
+/// The station with this id or name, or else the only match.
+pub(crate) async fn best(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    words: &str,
+) -> Result<wire::Station, Failure> {
+    let mut found = matching(options, cluster, "").await?;
+    found.retain(|station| is_named(station, words));
+    if found.is_empty() && !is_id(words) && !words.trim().is_empty() {
+        found = matching(options, cluster, words).await?;
+    }
+    choose(&found, words).cloned()
+}
+
+/// The one of `found` that `words` name, or else the only one. A station replaces what a room hears, so this takes no guess.
+pub(crate) fn choose<'a>(
+    found: &'a [wire::Station],
+    words: &str,
+) -> Result<&'a wire::Station, Failure> {
+    let mut meant = Vec::from_iter(found.iter().filter(|station| is_named(station, words)));
+    if meant.is_empty() {
+        meant.extend(found);
+    }
+    match meant[..] {
+        [] => Err(unknown(words)),
+        [only] => Ok(only),
+        _ => {
+            let choices =
+                Vec::from_iter(meant.iter().copied().take(CHOICES_MAX).map(label)).join(", ");
+            let count = meant.len();
+            Err(Failure::Usage(format!(
+                "{count} stations match; give a whole name or an id, such as {choices}"
+            )))
+        }
+    }
+}
+
+pub(crate) async fn play(
+    options: &Options,
+    target: &mut Target,
+    station: &wire::Station,
+    output: Output,
+) -> Result<(), Failure> {
+    let asked = wire::StartLiveRequest {
+        room: target.room.to_string(),
+        kind: live::Kind::Station.as_str().to_owned(),
+        name: station.name.clone(),
+        url: station.url.clone(),
+        user: options.user()?,
+        ..Default::default()
+    };
+    let cluster = &mut target.cluster;
+    let starting = once::change(options, cluster, "the station", &asked, async |node, request| {
+        let asked = wire::StartLiveRequest { request, ..asked.clone() };
+        node.service(LiveClient::new).start(asked).await
+    });
+    let stream = starting.await?.stream;
+    output.show(
+        || json!({"id": station.id, "name": station.name, "stream": stream}),
+        || format!("tuning in to {}", text::clean(&station.name)),
+    );
+    output.remark("`jam skip` returns to the queue");
+    Ok(())
+}
+
+pub(crate) fn unknown(words: &str) -> Failure {
+    let why = format!("you have no station '{}'; `jam station` lists yours", text::clean(words));
+    Failure::refused(ErrorCode::ItemUnknown, why)
+}
+
+pub(crate) fn label(station: &wire::Station) -> String {
+    text::clean(&format!("{} ({})", station.name, station.id))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_whole_name_chooses_among_several_stations() {
+        let found = ["Jazz Two", "Jazz"]
+            .map(|name| wire::Station { name: name.into(), ..Default::default() });
+        assert_eq!(choose(&found, "jazz").ok(), Some(&found[1]));
+        assert_eq!(choose(&found[..1], "jaz").ok(), Some(&found[0]));
+        assert!(choose(&found, "jaz").is_err());
+    }
+}
