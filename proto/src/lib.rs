@@ -99,6 +99,8 @@ pub mod people;
 pub mod place;
 #[cfg(feature = "planted")]
 pub mod planted;
+#[doc(hidden)]
+pub mod playing;
 pub mod playlists;
 pub mod plays;
 pub mod quality;
