@@ -14,6 +14,7 @@ use jam_engine::error::http_error::HttpError;
 use jam_features::library::catalog::extras::known_to;
 use jam_people::Requester;
 use jam_proto::ids::{PersonId, RoomCode, TrackId};
+use jam_proto::playing::Playing;
 use jam_proto::rules::Switch;
 use jam_proto::shard::Shard;
 use jam_proto::time::Flicks;
@@ -47,15 +48,16 @@ pub async fn rooms(
     look(&web, &Requester::of(&extensions), move |shard, person| {
         let rooms = shard.rooms_shown_to(person).take(ROOMS_LISTED_MAX);
         let rooms = rooms.map(|(code, room)| {
-            let current = room.queue_head_at(now.max(room.last_effective()), 1).pop();
+            let playing = Playing::settled(room, now);
+            let current = playing.queue.entry.as_ref();
             json!({
                 "room": code.to_string(),
                 "name": room.name(),
                 "owner": room.owner().map(Person::from),
                 "personal": room.settings().is_on(Switch::Personal),
-                "playing": room.is_sounding() && (current.is_some() || room.live().is_some()),
-                "live": room.current_live().map(|live| &live.name),
-                "current": current.map(|entry| EntryView::of(shard, room, &entry)),
+                "playing": room.is_sounding() && playing.has_sound(),
+                "live": playing.sound.live().map(|live| &live.name),
+                "current": current.map(|entry| EntryView::of(shard, room, entry)),
             })
         });
         json!({"rooms": Value::from_iter(rooms)})

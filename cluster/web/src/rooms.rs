@@ -12,6 +12,7 @@ use jam_engine::error::http_error::HttpError;
 use jam_people::Requester;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
+use jam_proto::playing::listed;
 use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::command::Kind;
@@ -87,10 +88,7 @@ pub async fn queue(
     read(&web, &extensions, &room, move |shard, room| {
         let at = now.max(room.last_effective());
         let all = match history {
-            true => {
-                let played = room.history_at(at).into_iter().rev();
-                played.filter(|entry| !entry.added_by.is_announcement()).collect()
-            }
+            true => listed(room.history_at(at).into_iter().rev()).collect(),
             false => room.queue_at(at),
         };
         let timed = all.iter().enumerate().scan(0, |sum_ms, (index, it)| {

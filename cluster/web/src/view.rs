@@ -7,6 +7,7 @@ use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::ids::{EntryId, TrackId};
+use jam_proto::playing::Playing;
 use jam_proto::room::{self, LastAction, Room};
 use jam_proto::rules::{MemberChange, Role, Settings};
 use jam_proto::shard::Shard;
@@ -36,6 +37,7 @@ pub struct RoomView {
     spans: Spans,
     entries: Vec<EntryView>,
     entries_total: usize,
+    now_playing: Option<PlayingView>,
     votes: Votes,
     list: Option<ListView>,
     repeat: &'static str,
@@ -47,6 +49,25 @@ pub struct RoomView {
     recap_unix: Option<i64>,
     live: Option<LiveView>,
     live_failure: Option<LiveFailure>,
+}
+
+/// Which of `entries` and `live` is the room's sound, and what that rules out.
+#[derive(Serialize)]
+struct PlayingView {
+    kind: &'static str,
+    entry: u64,
+    forbids: Vec<&'static str>,
+}
+
+impl PlayingView {
+    fn of(playing: &Playing) -> Option<Self> {
+        let kind = playing.kind()?;
+        Some(Self {
+            kind: kind.as_str(),
+            entry: playing.sound.id()?.0,
+            forbids: kind.forbidden().iter().map(|ability| ability.as_str()).collect(),
+        })
+    }
 }
 
 /// What the room plays from. `Order.Show` has its songs.
@@ -187,9 +208,9 @@ impl RoomView {
         // An edit shows at once, though it is heard a moment later.
         let at = now.max(room.last_effective());
         let entries = room.queue_head_at(at, LISTED_MAX);
-        let heard = room.current_live().map(|live| live.stream);
-        let heard = heard.or(entries.first().map(|current| current.id));
-        let votes = heard.map(|entry| room.votes(entry)).unwrap_or_default();
+        // An episode may be private, so each page asks the library for itself.
+        let playing = Playing::at(room, at);
+        let votes = playing.sound.id().map(|entry| room.votes(entry)).unwrap_or_default();
         let members = room.members().into_iter().take(LISTED_MAX);
         Self {
             revision: room.revision().0,
@@ -198,6 +219,7 @@ impl RoomView {
             spans: Spans::of(shard, room, now),
             entries: entries.iter().map(|entry| EntryView::of(shard, room, entry)).collect(),
             entries_total: room.queue_len_at(at),
+            now_playing: PlayingView::of(&playing),
             votes: Votes {
                 by: votes.voters.iter().take(LISTED_MAX).map(Person::from).collect(),
                 needed: votes.needed,

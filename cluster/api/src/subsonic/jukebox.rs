@@ -9,6 +9,7 @@ use jam_proto::event::Entry;
 use jam_proto::ids::{EntryId, RoomCode, SessionId, TrackId};
 use jam_proto::library::Selection;
 use jam_proto::limits::SONG_SECS_MAX;
+use jam_proto::playing::{Playing, Sound};
 use jam_proto::room::Sounding;
 use jam_proto::time::Flicks;
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -34,6 +35,8 @@ struct Jukebox<'a> {
 /// A room once all of its events are in effect.
 struct Now {
     sounding: Sounding,
+    /// Whether an entry of the list is playing. Apps can show no other sound.
+    is_playing_entry: bool,
     /// The current entry first.
     queue: Vec<Entry>,
     history: Vec<Entry>,
@@ -110,8 +113,14 @@ impl Jukebox<'_> {
         let view = self.call.view();
         let room = rooms::find(&view, &self.code)?;
         let time = view.now.max(room.last_effective());
+        let playing = Playing::at(room, time);
+        let is_playing_entry = match playing.sound {
+            Sound::Entry(_) => playing.is_playing,
+            Sound::Nothing | Sound::Live(_) => false,
+        };
         Ok(Now {
-            sounding: room.at(time),
+            sounding: playing.queue,
+            is_playing_entry,
             queue: room.queue_at(time),
             history: room.history_at(time),
         })
@@ -135,7 +144,7 @@ impl Jukebox<'_> {
         // Apps read `gain`, and the OpenAPI description requires `volume`.
         Ok(Element::new()
             .number("currentIndex", index.map_or(-1, |index| index as i64))
-            .flag("playing", now.sounding.playing && current.is_some())
+            .flag("playing", now.is_playing_entry)
             .decimal("gain", gain)
             // The OpenAPI description requires this, as an integer from 0 to 1.
             .number("volume", u64::from(gain > 0.0))
@@ -194,7 +203,7 @@ impl Jukebox<'_> {
         let songs = self.match_songs(if now.queue.is_empty() { &[] } else { &self.remote.list })?;
         let kept: BTreeSet<EntryId> =
             songs.iter().filter_map(|it| Some(it.1.as_ref()?.id)).collect();
-        let playing = now.current().filter(|_| now.sounding.playing);
+        let playing = if now.is_playing_entry { now.current() } else { None };
         for entry in self.remote.own.clone().into_iter().rev() {
             if !kept.contains(&entry) && Some(entry) != playing {
                 self.send(Command::Remove { entry }).await?;

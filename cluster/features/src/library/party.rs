@@ -11,6 +11,7 @@ use jam_proto::answer::{Count, Decode, Effect, Id};
 use jam_proto::author::User;
 use jam_proto::ids::{RoomCode, check_user_name};
 use jam_proto::level::FeatureLevel;
+use jam_proto::playing::listed;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::change_party::Kind;
 use jam_proto::wire::log::v1::{ChangeParty, WishIds, library_change};
@@ -72,7 +73,7 @@ impl Party for PartyService {
         let room =
             self.changes.group.read(|state| state.room(&code).filter(|_| is_inside).cloned());
         let head = room.map(|room| room.queue_head_at(now.max(room.last_effective()), 2));
-        let entry = head.into_iter().flatten().find(|entry| !entry.added_by.is_announcement());
+        let entry = listed(head.unwrap_or_default()).next();
         let (title, artist) =
             entry.map(|it| (it.title.clone(), it.artist.clone())).unwrap_or_default();
         Ok(Response::new(wire::LastSongReply { changed, title, artist }))

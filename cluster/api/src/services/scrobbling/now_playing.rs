@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::event::Entry;
 use jam_proto::ids::{EntryId, PersonId, RoomCode};
+use jam_proto::playing::{Ability, Playing};
 use jam_proto::plays::scrobbling::listen_of;
 use jam_proto::shard::Shard;
 use jam_proto::time::{Flicks, SharedTime};
@@ -104,8 +105,9 @@ fn heard_by(state: &Shard, person: PersonId, now: SharedTime) -> Option<(RoomCod
     sounding.find(|it| !it.muted && it.volume > 0)?;
     let code = RoomCode::parse(&list.room).ok()?;
     state.may_enter(Some(person), &code).ok()?;
-    let current = state.room(&code)?.at(now);
-    Some((code, current.entry.filter(|it| current.playing && !it.added_by.is_announcement())?))
+    let playing = Playing::at(state.room(&code)?, now).with_library(state.library());
+    let entry = playing.entry_for(Ability::Scrobble)?.clone();
+    playing.is_playing.then_some((code, entry))
 }
 
 fn listen_of_entry(state: &Shard, entry: &Entry) -> Option<Listen> {

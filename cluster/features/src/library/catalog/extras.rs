@@ -6,6 +6,7 @@ use jam_proto::author::Author;
 use jam_proto::event::Entry;
 use jam_proto::ids::{PersonId, RoomCode, TrackId};
 use jam_proto::library::{Item, Viewer};
+use jam_proto::playing::{Ability, Kind};
 use jam_proto::playlists::User;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::{Row, SearchRequest};
@@ -95,5 +96,5 @@ pub fn known_to<'a>(
 }
 
 fn song_track(entry: &Entry) -> Option<TrackId> {
-    (!entry.added_by.is_announcement()).then_some(entry.track)
+    Kind::of(entry).allows(Ability::List).then_some(entry.track)
 }

@@ -11,6 +11,7 @@ use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{ItemState, Viewer};
 use jam_proto::order::{List, Order, Row, RowId};
+use jam_proto::playing::Kind;
 use jam_proto::room::Room;
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
@@ -178,7 +179,7 @@ impl View {
             after_ms: None,
             round: None,
             sorted: can_move_back && section == "request" && row.placement == Placement::InTurn,
-            announcement: row.by.is_announcement(),
+            announcement: Kind::added_by(&row.by) == Kind::Announcement,
             resumes,
         }
     }

@@ -10,6 +10,7 @@ use jam_proto::ids::{RoomCode, TrackId};
 use jam_proto::library::ItemId;
 use jam_proto::limits::{HISTORY_ENTRIES_MAX, OPERATION_BYTES_MAX};
 use jam_proto::order::Row;
+use jam_proto::playing::{Ability, Kind, listed};
 use jam_proto::playlists::BATCH_MAX;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::log::v1::SongList;
@@ -72,7 +73,7 @@ pub(super) fn of(
 }
 
 fn song_ids(entries: impl Iterator<Item = Entry>) -> Vec<u64> {
-    entries.filter(|entry| !entry.added_by.is_announcement()).map(|entry| entry.id.0).collect()
+    listed(entries).map(|entry| entry.id.0).collect()
 }
 
 /// How many songs a room has from its current one on.
@@ -92,7 +93,8 @@ fn ordered_rows(reader: &Reader, code: &RoomCode, now: SharedTime) -> Option<Vec
     let tracks: BTreeMap<_, _> = queue.iter().map(|it| (order.row_of(it.id), it.track)).collect();
     let song = |row: &Row| (row.item, tracks.get(&Some(row.id)).copied());
     let first = order.current.iter().chain(&order.requests);
-    let mut songs: Vec<Song> = first.filter(|row| !row.by.is_announcement()).map(song).collect();
+    let first = first.filter(|row| Kind::added_by(&row.by).allows(Ability::List));
+    let mut songs: Vec<Song> = first.map(song).collect();
     if let Some(whole) = order.list().map(|list| Members::default().whole(state, code, list)) {
         songs.extend(order.next_in(&whole).into_iter().map(|slot| song(&whole.row(slot))));
     }

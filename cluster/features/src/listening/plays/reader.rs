@@ -9,6 +9,7 @@ use jam_proto::author::Author;
 use jam_proto::ids::{PersonId, RoomCode};
 use jam_proto::library::{ItemId, ItemState, Viewer};
 use jam_proto::people::Denial;
+use jam_proto::playing::{Ability, Playing};
 use jam_proto::plays::{Month, Play};
 use jam_proto::shard::Shard;
 use jam_proto::time::SharedTime;
@@ -109,9 +110,11 @@ impl Reader {
             state.people().get(id).filter(|it| state.plays().privacy(&it.author).listening_now)?;
         let code = RoomCode::parse(&state.speakers().speaker_list(state.core(), id).room).ok()?;
         state.may_enter(Some(id), &code).ok()?;
-        let sounding = state.room(&code)?.at(now);
-        let entry =
-            sounding.entry.filter(|it| sounding.playing && !it.added_by.is_announcement())?;
+        let playing = Playing::at(state.room(&code)?, now);
+        if !playing.is_playing {
+            return None;
+        }
+        let entry = playing.entry_for(Ability::List)?;
         let song = match state.library().items_of(entry.track).max_by_key(|it| self.viewer.sees(it))
         {
             Some(item)
