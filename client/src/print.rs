@@ -8,6 +8,7 @@ pub(crate) mod live;
 pub(crate) mod log;
 pub(crate) mod lyrics;
 pub(crate) mod output;
+pub(crate) mod playing;
 pub(crate) mod rows;
 pub(crate) mod schedule;
 pub(crate) mod speakers;

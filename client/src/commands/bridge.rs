@@ -18,6 +18,7 @@ use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, device_label};
 use jam_proto::live::DELAY_MS_MIN;
+use jam_proto::playing::{Playing, Sound};
 use jam_proto::room::Room;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -37,8 +38,8 @@ use crate::listener::{Listener, ListenerConfig, ListenerSnapshot, Relay};
 use crate::options::player_args::chosen_cache_mb;
 use crate::options::target::Target;
 use crate::options::{Options, RoomArg};
-use crate::print::live::ShownLive;
 use crate::print::output::Output;
+use crate::print::playing::Caption;
 use crate::print::text;
 use crate::songs::disk::{CacheLimit, DiskCache};
 
@@ -256,10 +257,11 @@ async fn follow(
 /// What speakers show.
 fn title(listener: &Listener, look: &ListenerSnapshot) -> Option<String> {
     let room = look.room.as_deref()?;
-    if let Some(live) = ShownLive::of(room, &listener.live_details()) {
-        return Some(live.title);
-    }
-    let entry = room.entry(look.status.entry?)?;
+    let entry = match Playing::at(room, room.last_effective()).sound {
+        Sound::Live(live) => return Some(Caption::of_live(live, &listener.live_details()).title),
+        // The player runs ahead of the room, so only it knows which entry the speakers get.
+        Sound::Nothing | Sound::Entry(_) => room.entry(look.status.entry?)?,
+    };
     Some(match entry.artist.as_str() {
         "" => entry.title.clone(),
         artist => format!("{artist} - {}", entry.title),

@@ -14,12 +14,13 @@ use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::ids::{EntryId, Revision, RoomCode};
+use jam_proto::playing::Sound;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1::OrderPage;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
-use self::current::{live_named, pause, play};
+use self::current::{pause, play};
 use super::order::{read, show};
 use super::view::View;
 use crate::error::Failure;
@@ -117,14 +118,17 @@ impl<'a> Editor<'a> {
     /// `jam seek`
     pub(crate) async fn seek(&mut self, to: SeekTo) -> Result<(), Failure> {
         let seek = |view: &View| {
-            if let Some(live) = view.room.current_live() {
-                // The room says why it refuses.
-                let command = Command::Seek { entry: live.stream, position: Flicks::ZERO };
-                return Edit::new(command, "moved to the position");
-            }
-            let current = view.current();
-            let entry = current.entry.ok_or_else(|| nothing_current(view, "seek in"))?;
-            let position = to.from(current.position, entry.length());
+            let playing = view.playing();
+            let entry = match playing.sound {
+                Sound::Nothing => return Err(nothing_current(view, "seek in")),
+                Sound::Entry(entry) => entry,
+                Sound::Live(live) => {
+                    // The room says why it refuses.
+                    let command = Command::Seek { entry: live.stream, position: Flicks::ZERO };
+                    return Edit::new(command, "moved to the position");
+                }
+            };
+            let position = to.from(playing.queue.position, entry.length());
             let command = Command::Seek { entry: entry.id, position };
             Edit::new(
                 command,
@@ -141,7 +145,7 @@ impl<'a> Editor<'a> {
         let awaited = self.awaited().await;
         let skip = |view: &View| {
             let live = match entry {
-                Some(_) => live_named(view, entry),
+                Some(id) => Sound::with_id(&view.room, id).live(),
                 None => live_meant_by_skip(&view.room, &user, view.now()),
             };
             if let Some(live) = live {

@@ -2,6 +2,7 @@
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
+use jam_proto::playing::{Ability, Playing};
 use jam_proto::room::{Room, Sounding};
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1 as wire;
@@ -9,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::error::{Failure, malformed};
 use crate::options::target::Target;
+use crate::print::playing::{name, noun};
 use crate::print::text;
 
 /// A room as the leader knows it now, or as one node has it.
@@ -57,16 +59,27 @@ impl View {
         self.now().max(self.room.last_effective())
     }
 
-    /// The current song, for every command.
-    pub fn current(&self) -> Sounding {
-        self.room.current_at(self.now())
+    /// What the room is playing, for every command.
+    pub fn playing(&self) -> Playing<'_> {
+        Playing::current(&self.room, self.now())
     }
 
-    /// The current song, for a command that means what is heard. The song that waits for live sound is not that.
-    pub fn heard_song(&self) -> Result<Sounding, Failure> {
-        let Some(live) = self.room.current_live() else { return Ok(self.current()) };
-        let why = format!("{} is live sound, not a song; name a song", text::clean(&live.name));
-        Err(Failure::refused(ErrorCode::EntryUnknown, why))
+    /// The state of the queue, whose current song may wait for live sound.
+    pub fn current(&self) -> Sounding {
+        self.playing().queue
+    }
+
+    /// The current song, for a command that needs `ability`. It fails if the sound rules that out.
+    pub fn song_for(&self, ability: Ability) -> Result<Sounding, Failure> {
+        let playing = self.playing();
+        match playing.kind() {
+            Some(kind) if !kind.allows(ability) => {
+                let name = name(&playing.sound).unwrap_or_default();
+                let why = format!("{name} is {}, not a song; name a song", noun(kind));
+                Err(Failure::refused(ErrorCode::EntryUnknown, why))
+            }
+            _ => Ok(playing.queue),
+        }
     }
 }
 

@@ -4,8 +4,10 @@
 //! then the progress bar. Where there is more, the bar grows, and more songs and people are named.
 
 use jam_proto::event::Entry;
+use jam_proto::live::Live;
+use jam_proto::playing::{Playing, Sound};
 use jam_proto::quality::Quality;
-use jam_proto::room::Room;
+use jam_proto::room::{Room, Sounding};
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1 as wire;
 use unicode_width::UnicodeWidthStr;
@@ -16,7 +18,8 @@ use super::{followed, keys};
 use crate::audio::{PlayerState, PlayerStatus};
 use crate::listener::follow::Followed;
 use crate::net::news::Unheard;
-use crate::print::live::{LiveDetails, ShownLive, what_follows};
+use crate::print::live::{LiveDetails, LiveStatus, what_follows};
+use crate::print::playing::{Caption, mark};
 use crate::print::speakers::one_each;
 use crate::print::text;
 
@@ -67,11 +70,7 @@ impl LineView<'_> {
         let mut lines = match (self.room, self.now) {
             (None, _) => vec!["joining: waiting for the room".to_owned()],
             (Some(_), None) => vec!["waiting for the leader's clock".to_owned()],
-            (Some(room), Some(now)) => self.live_sound(room, now).unwrap_or_else(|| {
-                let mut lines = self.sounding(room, now, width);
-                lines.push(next(self.order, room, now, width));
-                lines
-            }),
+            (Some(room), Some(now)) => self.playing(room, now, width),
         };
         lines.push(self.state(width));
         let long = |line: String| text::wrap(&line, width);
@@ -90,22 +89,36 @@ impl LineView<'_> {
         lines.into_iter().map(|line| text::fit(&line, width)).collect()
     }
 
-    /// The live sound and the song that waits for it, if there is live sound.
-    fn live_sound(&self, room: &Room, now: SharedTime) -> Option<Vec<String>> {
-        let shown = ShownLive::of(room, self.live)?;
-        let mut lines = vec![format!("{} {}  {}", shown.mark(), shown.song(), shown.origin)];
-        lines.extend(
-            shown
-                .silence_here(self.status.state == PlayerState::Playing)
-                .map(|why| format!("  {why}")),
-        );
-        lines.push(format!("  {}", what_follows(room, now)));
-        Some(lines)
+    /// What the room is playing, and what follows it.
+    fn playing(&self, room: &Room, now: SharedTime, width: usize) -> Vec<String> {
+        let playing = Playing::at(room, now);
+        match playing.sound {
+            Sound::Nothing | Sound::Entry(_) => {
+                let mut lines = self.sounding(room, playing.queue, width);
+                lines.push(next(self.order, room, now, width));
+                lines
+            }
+            Sound::Live(live) => {
+                let mut lines = self.live_sound(room, live, playing.is_playing);
+                lines.push(format!("  {}", what_follows(room, now)));
+                lines
+            }
+        }
+    }
+
+    /// The live sound, and why it is silent.
+    fn live_sound(&self, room: &Room, live: &Live, is_playing: bool) -> Vec<String> {
+        let song = Caption::of_live(live, self.live).song;
+        let status = LiveStatus::of(room, live, self.live);
+        let silence = status.silence_here(self.status.state == PlayerState::Playing);
+
+        let mut lines = vec![format!("{} {song}  {}", mark(is_playing), status.origin)];
+        lines.extend(silence.map(|why| format!("  {why}")));
+        lines
     }
 
     /// The current song and how far it is, or why nothing sounds.
-    fn sounding(&self, room: &Room, now: SharedTime, width: usize) -> Vec<String> {
-        let sounding = room.at(now);
+    fn sounding(&self, room: &Room, sounding: Sounding, width: usize) -> Vec<String> {
         let why = match self.status.state {
             PlayerState::Starved if !self.song_here => {
                 Some("the song is still downloading".to_owned())
@@ -117,7 +130,7 @@ impl LineView<'_> {
         let Some(entry) = sounding.entry else {
             return text::wrap(&format!("⏸ {}", why.unwrap_or_default()), width);
         };
-        let mark = if sounding.playing { "▶" } else { "⏸" };
+        let mark = mark(sounding.playing);
         let (at, length) = (text::clock(sounding.position), text::clock(entry.length()));
         let whole = with_origin(self.order, room, &entry);
         let at_of = format!("{at} / {length}");

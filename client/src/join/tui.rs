@@ -257,7 +257,7 @@ impl<'a> Tui<'a> {
             self.fetches.details(entry.track);
         }
         self.fetches.watch_nodes(self.model.view == View::Health);
-        self.desktop.tell(self.model.playing());
+        self.desktop.tell(self.model.desktop_state());
         // In the background there is no screen, and a shell may have brought this process back.
         let is_behind = self.screen.come_alive() && !self.draw();
         self.draw_at = now + if is_behind { BUSY_PAUSE } else { FRAME_GAP };

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use jam_proto::ids::EntryId;
 use jam_proto::live::{self, Change, Hold, Kind, Live};
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
@@ -23,52 +22,30 @@ pub(crate) struct LiveDetails {
     pub problem: String,
 }
 
-/// The live sound that takes the place of a room's current song. Its texts are fit for a terminal.
+/// What displays say of live sound below its caption. Its texts are fit for a terminal.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct ShownLive {
-    pub stream: EntryId,
-    /// The stream's title, or else its name.
-    pub title: String,
-    /// Its name, unless that is the title.
-    pub name: String,
+pub(crate) struct LiveStatus {
     /// Who started it.
     pub origin: String,
-    pub is_playing: bool,
     /// Why it is silent for everybody, if that is known.
     pub silence: Option<String>,
 }
 
-impl ShownLive {
-    pub fn of(room: &Room, details: &LiveDetails) -> Option<Self> {
-        let live = room.current_live()?;
-        let is_playing = live.hold.is_none();
-        let mut name = text::clean(&live.name);
-        let mut title = text::clean(&details.title);
-        if title.is_empty() || title == name {
-            title = std::mem::take(&mut name);
-        }
+impl LiveStatus {
+    pub fn of(room: &Room, live: &Live, details: &LiveDetails) -> Self {
         let problem = Some(text::clean(&details.problem)).filter(|it| !it.is_empty());
         let silence = match room.stopped() {
-            _ if is_playing => problem,
+            _ if live.hold.is_none() => problem,
             None => Some("paused".to_owned()),
             stopped => text::silence(false, true, stopped),
         };
         let origin = format!("live, started by {}", text::clean(&live.by));
-        Some(Self { stream: live.stream, title, name, origin, is_playing, silence })
-    }
-
-    /// Such as `Radio One — Slow Tide`.
-    pub fn song(&self) -> String {
-        text::song(&self.title, &self.name)
+        Self { origin, silence }
     }
 
     /// The same for one player, which `sounds` or not.
     pub fn silence_here(&self, sounds: bool) -> Option<String> {
         self.silence.clone().or_else(|| (!sounds).then(|| WAITING.to_owned()))
-    }
-
-    pub fn mark(&self) -> &'static str {
-        if self.is_playing { "▶" } else { "⏸" }
     }
 }
 
@@ -127,7 +104,7 @@ pub(crate) mod tests {
     use std::sync::Arc;
 
     use jam_proto::event::{Event, EventKind};
-    use jam_proto::ids::{Revision, RoomCode};
+    use jam_proto::ids::{EntryId, Revision, RoomCode};
     use jam_proto::level::FeatureLevel;
 
     use super::*;
@@ -163,19 +140,15 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_streams_texts_stay_text() {
+    fn a_streams_problem_stays_text() {
         let mut room = empty_room();
-        assert_eq!(ShownLive::of(&room, &LiveDetails::default()), None);
         start_station(&mut room);
-        let shown = |title: &str, problem: &str| {
-            let details = LiveDetails { title: title.into(), problem: problem.into() };
-            ShownLive::of(&room, &details).expect("it is live")
+        let silence = |problem: &str| {
+            let details = LiveDetails { title: String::new(), problem: problem.into() };
+            LiveStatus::of(&room, room.live().expect("it is live"), &details).silence
         };
-        assert_eq!(shown("", "").song(), "Radio One");
-        assert_eq!(shown("Radio One", "").song(), "Radio One");
-        assert_eq!(shown("Tide\u{1b}[2J\u{202e}", "").song(), "Radio One — Tide [2J");
-        assert_eq!(shown("", "").silence, None);
-        assert_eq!(shown("", "it is\ndown").silence.as_deref(), Some("it is down"));
+        assert_eq!(silence(""), None);
+        assert_eq!(silence("it is\ndown").as_deref(), Some("it is down"));
     }
 
     #[test]

@@ -156,8 +156,7 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
     let has_more =
         |it: &wire::OrderPage| it.list.is_some() || it.current.is_some() || it.requests > 0;
     // Starting the library would end a station.
-    let is_live = view.room.live().is_some();
-    if !is_live && view.current().entry.is_none() && !order.as_ref().is_some_and(has_more) {
+    if !view.playing().has_sound() && !order.as_ref().is_some_and(has_more) {
         if !is_open {
             let text =
                 "The last song has been played. `jam last-song --cancel` continues the party.";

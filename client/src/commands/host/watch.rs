@@ -76,7 +76,7 @@ impl Watch<'_> {
         let mut is_playing = room.playing;
         if is_playing && room.entries == 0 {
             let view = View::of(&mut self.party.target().await?).await?;
-            is_playing = view.room.live().is_some();
+            is_playing = view.playing().has_sound();
         }
         let has_begun = is_playing && self.awake.is_none();
         if is_playing != self.awake.is_some() {

@@ -3,6 +3,7 @@
 use clap::Args;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
+use jam_proto::playing::Ability;
 use jam_proto::wire::v1::lyrics_client::LyricsClient;
 use jam_proto::wire::v1::{LyricsRequest, Row};
 use serde_json::json;
@@ -47,7 +48,7 @@ impl Run for LyricsArgs {
 async fn show(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
     let (mut catalog, song, position) = if words.is_empty() {
         let mut target = Target::find(options, None).await?;
-        let sounding = View::of(&mut target).await?.heard_song()?;
+        let sounding = View::of(&mut target).await?.song_for(Ability::Lyrics)?;
         let silent = "nothing is playing; name a song, as in `jam lyrics blue monday`";
         let entry =
             sounding.entry.ok_or_else(|| Failure::refused(ErrorCode::EntryUnknown, silent))?;

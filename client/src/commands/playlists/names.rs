@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::library::Selection;
+use jam_proto::playing::Ability;
 use jam_proto::playlists::{LIKES, User};
 use jam_proto::wire::v1::{ListedSong, Playlist, PlaylistEntry, Row};
 
@@ -129,8 +130,8 @@ impl Service<'_> {
     }
 
     pub(super) async fn current_song(&mut self) -> Result<Row, Failure> {
-        let entry =
-            View::of(&mut Target::find(self.options, None).await?).await?.heard_song()?.entry;
+        let view = View::of(&mut Target::find(self.options, None).await?).await?;
+        let entry = view.song_for(Ability::Like)?.entry;
         let entry = entry.ok_or_else(|| {
             Failure::refused(ErrorCode::NoSongs, "the room has no current song; name one")
         })?;

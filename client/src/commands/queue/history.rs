@@ -1,6 +1,7 @@
 //! `jam history`
 
 use clap::Args;
+use jam_proto::playing::listed;
 use jam_proto::wire::v1::OrderPage;
 
 use super::listing::Listing;
@@ -43,8 +44,8 @@ impl Run for HistoryArgs {
             listing.order = order.map(|it| OrderPage { played: it.played, ..OrderPage::default() });
         }
 
-        let mut played = listing.view.room.history_at(listing.view.settled());
-        played.retain(|entry| !entry.added_by.is_announcement());
+        let history = listing.view.room.history_at(listing.view.settled());
+        let mut played: Vec<_> = listed(history).collect();
         played.drain(..played.len().saturating_sub(self.limit.unwrap_or(usize::MAX)));
         listing.show(&played, "nothing was played yet", || {
             let remarks = Remarks::of(&listing.view, listing.order.as_ref());

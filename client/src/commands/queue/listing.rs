@@ -13,6 +13,7 @@ use crate::options::Options;
 use crate::options::target::Target;
 use crate::print::fields::EntryField;
 use crate::print::output::Output;
+use crate::print::playing::{name, queue_waits_for};
 use crate::print::template::Template;
 use crate::print::{colour, text};
 
@@ -42,9 +43,9 @@ impl<'a> Listing<'a> {
     }
 
     pub fn tell_live(&self) {
-        if let Some(live) = self.view.room.current_live() {
-            let name = text::clean(&live.name);
-            self.output.remark(&format!("the queue goes on after the live sound, {name}"));
+        let sound = self.view.playing().sound;
+        if let Some((awaited, name)) = queue_waits_for(&sound).zip(name(&sound)) {
+            self.output.remark(&format!("the queue goes on after {awaited}, {name}"));
         }
     }
 

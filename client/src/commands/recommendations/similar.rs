@@ -3,6 +3,7 @@
 use clap::{Args, value_parser};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
+use jam_proto::playing::Ability;
 use jam_proto::wire::v1::radio_client::RadioClient;
 use jam_proto::wire::v1::{Row, SimilarReply, SimilarRequest};
 
@@ -92,7 +93,8 @@ impl Run for SimilarArgs {
 
 /// Its id.
 async fn current_song(options: &Options) -> Result<String, Failure> {
-    let entry = View::of(&mut Target::find(options, None).await?).await?.heard_song()?.entry;
+    let view = View::of(&mut Target::find(options, None).await?).await?;
+    let entry = view.song_for(Ability::Like)?.entry;
     let silent = "nothing is playing; name a song, as in `jam similar blue monday`";
     let entry = entry.ok_or_else(|| Failure::refused(ErrorCode::EntryUnknown, silent))?;
     Ok(Selection::Track(entry.track).to_string())

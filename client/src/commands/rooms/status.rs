@@ -3,8 +3,9 @@
 mod live;
 
 use clap::Args;
-use jam_proto::event::Repeat;
+use jam_proto::event::{Entry, Repeat};
 use jam_proto::place;
+use jam_proto::playing::Sound;
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1 as wire;
 use serde_json::{Value, json};
@@ -18,8 +19,9 @@ use crate::common::view::View;
 use crate::error::Failure;
 use crate::join::JobKind;
 use crate::options::target::Target;
-use crate::print::fields::{StatusField, repeat_name};
+use crate::print::fields::{EntryField, StatusField, repeat_name};
 use crate::print::live::LiveDetails;
+use crate::print::playing::mark;
 use crate::print::speakers::one_each;
 use crate::print::template::Template;
 use crate::print::{colour, text};
@@ -50,9 +52,7 @@ impl Run for StatusArgs {
         tell_age(output, is_stale, stale_ms);
         let details = live::details(&mut target, &view).await;
         match &self.format {
-            Some(format) => output.line(format.fill(|field| {
-                live::field(&view, &details, field).unwrap_or_else(|| status_field(&view, field))
-            })),
+            Some(format) => output.line(format.fill(|field| status_field(&view, &details, field))),
             None => {
                 let order = read::queued(options, &mut target, &view).await;
                 if order.as_ref().is_some_and(|order| order.missed_times > 0) {
@@ -77,19 +77,24 @@ impl Run for StatusArgs {
 }
 
 /// What `--format` says of a room. Without a current song, its fields are empty.
-fn status_field(view: &View, field: StatusField) -> String {
-    let sounding = view.current();
+fn status_field(view: &View, details: &LiveDetails, field: StatusField) -> String {
+    let playing = view.playing();
     match field {
         StatusField::Room => view.room.code().to_string(),
         StatusField::Name => text::clean(view.room.name()),
-        StatusField::State => if sounding.playing { "playing" } else { "paused" }.to_owned(),
-        StatusField::Position => text::clock(sounding.position),
+        StatusField::State => if playing.is_playing { "playing" } else { "paused" }.to_owned(),
+        StatusField::Position => playing.position().map(text::clock).unwrap_or_default(),
         StatusField::Repeat => repeat_name(view.room.repeat()).to_owned(),
         StatusField::Songs => view.room.queue_len_at(view.settled()).to_string(),
         StatusField::Listeners => listener_count(view).to_string(),
-        StatusField::Current(field) => {
-            sounding.entry.map(|entry| field.of(&entry)).unwrap_or_default()
+        StatusField::Current(EntryField::AddedBy) => {
+            playing.sound.chosen_by().map(|by| text::clean(by)).unwrap_or_default()
         }
+        StatusField::Current(field) => match &playing.sound {
+            Sound::Nothing => String::new(),
+            Sound::Entry(entry) => field.of(entry),
+            Sound::Live(live) => live::field(live, details, field),
+        },
     }
 }
 
@@ -166,7 +171,7 @@ fn status_text(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetai
     let mut out = format!("{}  {}\n", text::clean(view.room.name()), view.room.code());
     let remarks = Remarks::of(view, order);
     out += &text::expiry_line(view.reply.expires_in_secs);
-    out += &live::current_lines(view, details).unwrap_or_else(|| current_lines(view, order));
+    out += &current_lines(view, order, details);
     out += &live::interrupted_line(view).unwrap_or_default();
     if let Some(repeated) = text::repeated(view.room.repeat()) {
         out += &format!("  {repeated}\n");
@@ -207,30 +212,33 @@ fn status_text(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetai
     out
 }
 
-/// The current song, and why it is silent.
-fn current_lines(view: &View, order: Option<&wire::OrderPage>) -> String {
+/// What the room is playing, and why it is silent.
+fn current_lines(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetails) -> String {
+    match view.playing().sound {
+        Sound::Nothing => format!("  silent: {}\n", why_silent(view, order).unwrap_or_default()),
+        Sound::Entry(entry) => entry_lines(view, order, &entry),
+        Sound::Live(live) => live::current_lines(view, live, details),
+    }
+}
+
+fn entry_lines(view: &View, order: Option<&wire::OrderPage>, entry: &Entry) -> String {
     let sounding = view.current();
     let remarks = Remarks::of(view, order);
-    let mut out = String::new();
-    match (&sounding.entry, why_silent(view, order)) {
-        (Some(entry), why) => {
-            let mark = if sounding.playing { "▶" } else { "⏸" };
-            let at = text::clock(sounding.position);
-            let length = text::clock(entry.length());
-            out += &format!(
-                "{mark} {}  {at} / {length}  {}\n",
-                text::entry_song(entry),
-                remarks.origin(remarks.row(entry.id), &entry.added_by)
-            );
-            let remark = remarks.text(entry.id);
-            if !remark.is_empty() {
-                out += &format!("  {remark}\n");
-            }
-            if let Some(why) = why {
-                out += &format!("  silent: {why}\n");
-            }
-        }
-        (None, why) => out += &format!("  silent: {}\n", why.unwrap_or_default()),
+    let mut out = format!(
+        "{} {}  {} / {}  {}\n",
+        mark(sounding.playing),
+        text::entry_song(entry),
+        text::clock(sounding.position),
+        text::clock(entry.length()),
+        remarks.origin(remarks.row(entry.id), &entry.added_by)
+    );
+
+    let remark = remarks.text(entry.id);
+    if !remark.is_empty() {
+        out += &format!("  {remark}\n");
+    }
+    if let Some(why) = why_silent(view, order) {
+        out += &format!("  silent: {why}\n");
     }
     out
 }

@@ -11,6 +11,7 @@ use crate::common::run::{Context, Run};
 use crate::common::view::View;
 use crate::error::Failure;
 use crate::options::target::Target;
+use crate::print::playing::queue_waits_for;
 use crate::songs::order::Plan;
 use crate::songs::prepare::Preparer;
 use crate::songs::upload::upload;
@@ -71,12 +72,11 @@ impl Editor<'_> {
         self.output.show(|| json!(saved), || show::announcement(&saved));
         if next {
             let view = View::of(&mut self.target).await.ok();
-            let waits = view.is_some_and(|view| view.room.current_live().is_some());
-            self.output.remark(if waits {
-                "it waits for the live sound; `jam skip` ends that"
-            } else {
-                "it is next in the queue"
-            });
+            let remark = match view.and_then(|view| queue_waits_for(&view.playing().sound)) {
+                Some(sound) => format!("it waits for {sound}; `jam skip` ends that"),
+                None => "it is next in the queue".to_owned(),
+            };
+            self.output.remark(&remark);
         }
         Ok(())
     }

@@ -109,9 +109,7 @@ async fn room_to_send(
     };
     let view = View::of(&mut target).await;
     let is_named = word.is_some() || options.is_room_typed;
-    let has_sound = |view: &View| {
-        view.room.is_sounding() && (view.current().entry.is_some() || view.room.live().is_some())
-    };
+    let has_sound = |view: &View| view.room.is_sounding() && view.playing().has_sound();
     if is_named || heard.is_empty() || view.as_ref().is_ok_and(has_sound) {
         return Ok((target, view?));
     }

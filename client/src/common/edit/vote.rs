@@ -2,26 +2,23 @@
 
 use jam_proto::command::Command;
 use jam_proto::ids::EntryId;
+use jam_proto::playing::{Playing, Sound};
 use jam_proto::room::Action;
 
-use super::current::live_named;
 use super::{Edit, Editor, nothing_current, song_of};
 use crate::common::view::View;
 use crate::error::Failure;
+use crate::print::playing::name;
 use crate::print::text;
 
 impl Editor<'_> {
     /// `jam vote`; `entry`: only if this one is current.
     pub(crate) async fn vote(&mut self, entry: Option<EntryId>) -> Result<(), Failure> {
         let vote = |view: &View| {
-            if let Some(live) = live_named(view, entry) {
-                let done = format!("voted to skip {}", text::clean(&live.name));
-                return Edit::new(Command::Vote { entry: live.stream, present: 0 }, done);
-            }
-            let entry = entry
-                .or_else(|| Some(view.current().entry?.id))
-                .ok_or_else(|| nothing_current(view, "vote on"))?;
-            let song = song_of(entry, view.room.entry(entry));
+            let entry = entry.or_else(|| view.playing().sound.id());
+            let entry = entry.ok_or_else(|| nothing_current(view, "vote on"))?;
+            let sound = Sound::with_id(&view.room, entry);
+            let song = name(&sound).unwrap_or_else(|| song_of(entry, None));
             Edit::new(Command::Vote { entry, present: 0 }, format!("voted to skip {song}"))
         };
         let (settled, mut done) = self.settle(&format!("vote {entry:?}"), "voted", vote).await?;
@@ -29,8 +26,7 @@ impl Editor<'_> {
         if let Ok(view) = View::of(&mut self.target).await
             && view.room.revision().0 == settled.reply.revision
         {
-            let song = view.room.at(view.settled()).entry.map(|entry| entry.id);
-            let current = view.room.current_live().map(|live| live.stream).or(song);
+            let current = Playing::settled(&view.room, view.now()).sound.id();
             let votes = current.map(|id| view.room.votes(id));
             let is_skipped = view.room.last_action().is_some_and(|last| {
                 last.what == Action::Skipped && last.at.0 == settled.reply.effective_at

@@ -12,6 +12,7 @@ use crate::options::Options;
 use crate::options::target::Target;
 use crate::print::fields::EntryField;
 use crate::print::output::{Capture, Output};
+use crate::print::playing::queue_waits_for;
 use crate::print::{rows, text};
 
 const NAME_COLUMNS_MAX: usize = 56;
@@ -106,8 +107,10 @@ impl<'a> Shown<'a> {
 
     /// The playing time until a row begins. Live sound has no known end.
     fn wait_ms(&self, row: &OrderRow) -> Option<u64> {
-        let left_ms = self.left_ms.filter(|_| self.view.room.current_live().is_none());
-        Some(left_ms? + row.after_ms?)
+        if self.view.playing().holds_queue() {
+            return None;
+        }
+        Some(self.left_ms? + row.after_ms?)
     }
 
     fn mark(&self, section: &str) -> char {
@@ -183,11 +186,13 @@ pub async fn tell_wait(
         0 => "next".to_owned(),
         _ => format!("after {}", text::count(ahead, "more song")),
     };
-    let wait = match Shown::new(&view, &order).wait_ms(&order.rows[ahead]) {
-        _ if view.room.current_live().is_some() => ", after the live sound".to_owned(),
-        _ if !view.current().playing => "; the room is paused".to_owned(),
-        Some(ms) => format!(", in {}", text::clock(Flicks::from_millis(ms as i64))),
-        None => String::new(),
+    let playing = view.playing();
+    let wait_ms = Shown::new(&view, &order).wait_ms(&order.rows[ahead]);
+    let wait = match (queue_waits_for(&playing.sound), wait_ms) {
+        (Some(sound), _) => format!(", after {sound}"),
+        _ if !playing.is_playing => "; the room is paused".to_owned(),
+        (None, Some(ms)) => format!(", in {}", text::clock(Flicks::from_millis(ms as i64))),
+        (None, None) => String::new(),
     };
     output.remark(&format!("{} plays {when}{wait}", row_name(&order.rows[ahead])));
     Some(())

@@ -1,11 +1,13 @@
 //! What changed at the player since the last look: songs begin and end without any message.
 
+use jam_proto::playing::Sound;
 use jam_proto::room::Room;
 use serde_json::json;
 
 use super::Notices;
 use crate::audio::{PlayerState, PlayerStatus};
 use crate::print::live::WAITING;
+use crate::print::playing::name;
 use crate::print::text;
 
 /// Looks (a few a second) between two lines about underruns.
@@ -50,14 +52,13 @@ impl Notices {
         if state == self.state && status.entry == self.entry {
             return None;
         }
-        let song = status.entry.and_then(|entry| room.and_then(|room| room.entry(entry)));
-        let is_live = status.entry.is_some() && status.entry == self.stream;
-        let live_name = live.filter(|_| is_live).map(|live| &live.name);
-        let song_text = match (live_name, &song) {
-            (Some(name), _) => text::clean(name),
-            (None, Some(song)) => text::entry_song(song),
-            (None, None) => "a song".to_owned(),
+        let sound = match (room, status.entry) {
+            (Some(room), Some(id)) => Sound::with_id(room, id),
+            _ => Sound::Nothing,
         };
+        // The player may still be at a stream that the room has ended.
+        let is_live = status.entry.is_some() && status.entry == self.stream;
+        let song_text = name(&sound).unwrap_or_else(|| "a song".to_owned());
         self.state = state;
         self.entry = status.entry;
         if !matches!(state, PlayerState::Joining | PlayerState::Paused) {
@@ -71,7 +72,7 @@ impl Notices {
             PlayerState::Paused if !self.json && live.is_some_and(|it| it.hold.is_none()) => {
                 return None;
             }
-            _ if is_live && live_name.is_none() => return None,
+            _ if is_live && sound.live().is_none() => return None,
             PlayerState::Starved if is_live => WAITING.to_owned(),
             PlayerState::Playing => format!("playing {song_text}"),
             PlayerState::Paused => "paused".to_owned(),
@@ -85,8 +86,8 @@ impl Notices {
             "event": "state",
             "state": state.as_str(),
             "entry": status.entry.map(|entry| entry.0),
-            "title": live_name.or(song.as_ref().map(|song| &song.title)),
-            "artist": song.as_ref().map(|song| &song.artist),
+            "title": sound.title(),
+            "artist": sound.entry().map(|entry| &entry.artist),
         });
         Some(self.say(value, words))
     }

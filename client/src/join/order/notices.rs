@@ -8,6 +8,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use jam_proto::event::{Event, EventKind};
+use jam_proto::playing::Kind;
 
 use super::OrderWindow;
 use crate::print::{schedule, text};
@@ -59,10 +60,11 @@ impl OrderNotices {
                 EventKind::Enqueued { .. } if was_closed || is_closed => continue,
                 _ => {}
             }
-            if let EventKind::Enqueued { entry, .. } = &event.kind
-                && entry.added_by.is_announcement()
-            {
-                words = text::clean(&format!("announcement: {}", entry.title));
+            if let EventKind::Enqueued { entry, .. } = &event.kind {
+                words = match Kind::of(entry) {
+                    Kind::Announcement => text::clean(&format!("announcement: {}", entry.title)),
+                    Kind::Song | Kind::Episode | Kind::Live => words,
+                };
             }
             if let (EventKind::Enqueued { entry, .. }, Some(order)) = (&event.kind, order) {
                 let album = order.row_of(entry.id).filter(|row| row.group != 0);

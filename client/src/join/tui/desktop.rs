@@ -11,23 +11,21 @@ use std::path::PathBuf;
 
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
-use jam_proto::event::Entry;
 use jam_proto::time::Flicks;
 use tokio::sync::{mpsc, watch};
 
 use super::action::Control;
 use crate::options::SeekTo;
-use crate::print::live::ShownLive;
+use crate::print::playing::Caption;
 
 /// Requests that wait. More are dropped.
 const WAITING_MAX: usize = 16;
 
 /// What the desktop is told.
 #[derive(Clone, Default, PartialEq)]
-pub(super) struct Playing {
-    /// `None` during live sound.
-    pub entry: Option<Entry>,
-    pub live: Option<ShownLive>,
+pub(super) struct DesktopState {
+    /// `None` if the room has no sound.
+    pub caption: Option<Caption>,
     pub cover: Option<PathBuf>,
     /// Who added the song, or which list it is from. `None`: that is not known yet.
     pub origin: Option<String>,
@@ -55,14 +53,14 @@ pub(super) enum Request {
 
 /// The connection to the desktop. It works while [`Desktop::next`] is waited for.
 pub(super) struct Desktop {
-    playing: watch::Sender<Playing>,
+    playing: watch::Sender<DesktopState>,
     requests: mpsc::Receiver<Request>,
     serving: LocalBoxFuture<'static, ()>,
 }
 
 impl Desktop {
     pub fn new(has_media_keys: bool, notifies: bool) -> Self {
-        let (playing, told) = watch::channel(Playing::default());
+        let (playing, told) = watch::channel(DesktopState::default());
         let (asked, requests) = mpsc::channel(WAITING_MAX);
         let serving = async move {
             #[cfg(unix)]
@@ -72,7 +70,7 @@ impl Desktop {
         Self { playing, requests, serving: serving.boxed_local() }
     }
 
-    pub fn tell(&self, now: Playing) {
+    pub fn tell(&self, now: DesktopState) {
         self.playing.send_if_modified(|before| std::mem::replace(before, now.clone()) != now);
     }
 

@@ -14,6 +14,7 @@ mod queue;
 mod speakers;
 mod table;
 
+use jam_proto::playing::Ability;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Position, Rect};
 
@@ -41,7 +42,7 @@ pub(super) fn draw(model: &Model, cells: &mut Buffer) -> (Option<Position>, Vec<
         (View::Health, _) => health::draw(&mut canvas, model, area),
         (View::Library, _) => library::draw(&mut canvas, model, area),
         (_, None) => canvas.text(area, "joining: waiting for the room", model.theme.muted),
-        (View::Now, _) if model.lyrics.is_enlarged && model.live().is_none() => {
+        (View::Now, _) if model.lyrics.is_enlarged && !model.playing().forbids(Ability::Lyrics) => {
             lyrics::draw(&mut canvas, model, area)
         }
         (View::Now, Some(room)) => now::draw(&mut canvas, model, room, area),

@@ -20,8 +20,9 @@ use std::time::Duration;
 use jam_proto::author::Author;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::EntryId;
+use jam_proto::playing::Playing;
 use jam_proto::room::{Room, Sounding};
-use jam_proto::time::{Flicks, SharedTime};
+use jam_proto::time::SharedTime;
 use jam_proto::wire::v1 as wire;
 use ratatui::layout::Rect;
 use tui_input::Input;
@@ -50,7 +51,8 @@ use crate::join::volume::Volume;
 use crate::join::{CommandLine, Job};
 use crate::listener::ListenerSnapshot;
 use crate::net::news::{News, Unheard};
-use crate::print::live::{LiveDetails, ShownLive};
+use crate::print::live::LiveDetails;
+use crate::print::playing::{Caption, mark};
 use crate::print::text;
 
 /// What the model wants done.
@@ -270,14 +272,18 @@ impl Model {
         self.look.now.max(settled).unwrap_or(SharedTime(0))
     }
 
-    pub fn sounding(&self) -> Sounding {
-        let silent = Sounding { entry: None, position: Flicks::ZERO, playing: false, until: None };
-        self.room().map_or(silent, |room| room.at(self.at()))
+    /// What the room is playing at the instant that is shown.
+    pub fn playing(&self) -> Playing<'_> {
+        self.room().map(|room| Playing::at(room, self.at())).unwrap_or_default()
     }
 
-    /// The live sound that takes the place of the current song.
-    pub fn live(&self) -> Option<ShownLive> {
-        ShownLive::of(self.room()?, &self.live_details)
+    /// The state of the queue, whose current song may wait for live sound.
+    pub fn sounding(&self) -> Sounding {
+        self.playing().queue
+    }
+
+    pub fn caption(&self) -> Option<Caption> {
+        Caption::of(&self.playing().sound, &self.live_details)
     }
 
     /// Whether the room plays its queue or live sound.
@@ -310,10 +316,8 @@ impl Model {
 
     /// For the terminal's window.
     pub fn title(&self) -> String {
-        let mark = if self.is_playing() { "▶" } else { "⏸" };
-        let song = self.sounding().entry.as_ref().map(text::entry_song);
-        let song = self.live().map(|live| live.song()).or(song);
-        let song = song.map(|song| format!("{mark} {song} · "));
+        let mark = mark(self.is_playing());
+        let song = self.caption().map(|caption| format!("{mark} {} · ", caption.song));
         let room = self.room().map(|room| format!("{} · ", text::clean(room.name())));
         format!("{}{}jam", song.unwrap_or_default(), room.unwrap_or_default())
     }

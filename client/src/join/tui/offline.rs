@@ -38,7 +38,7 @@ pub(in crate::join) async fn run(
     loop {
         offline.step(model.volume)?.into_iter().for_each(|problem| refuse(&mut model, problem));
         model.see(offline.look());
-        desktop.tell(model.playing());
+        desktop.tell(model.desktop_state());
         let is_shown = screen.come_alive() && show(&mut model, &screen, is_fresh);
         is_fresh &= !is_shown;
         let pause = if is_shown { model.until_tick(TICK) } else { BUSY_PAUSE };

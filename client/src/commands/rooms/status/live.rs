@@ -1,19 +1,21 @@
 //! What `jam status` says of live sound.
 
-use jam_proto::live::Hold;
+use jam_proto::live::{Hold, Live};
+use jam_proto::playing::Sound;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::live_client::LiveClient;
 use serde_json::{Value, json};
 
 use crate::common::view::View;
 use crate::options::target::Target;
-use crate::print::fields::{EntryField, StatusField};
-use crate::print::live::{LiveDetails, ShownLive, outdated, upgrade_advice};
+use crate::print::fields::EntryField;
+use crate::print::live::{LiveDetails, LiveStatus, outdated, upgrade_advice};
+use crate::print::playing::{Caption, mark};
 use crate::print::text;
 
 /// The rest of the status is worth showing without these, so a failure leaves them empty.
 pub(super) async fn details(target: &mut Target, view: &View) -> LiveDetails {
-    let Some(live) = view.room.current_live() else { return LiveDetails::default() };
+    let Some(live) = view.playing().sound.live() else { return LiveDetails::default() };
     let request = wire::ShowLiveRequest { room: target.room.to_string() };
     let asked = target.cluster.ask("the live sound's title", async |node, _| {
         node.service(LiveClient::new).show(request.clone()).await
@@ -30,19 +32,16 @@ pub(super) async fn details(target: &mut Target, view: &View) -> LiveDetails {
     }
 }
 
-/// What `--format` says, if live sound takes the place of this field.
-pub(super) fn field(view: &View, details: &LiveDetails, field: StatusField) -> Option<String> {
-    let shown = ShownLive::of(&view.room, details)?;
-    Some(match field {
-        StatusField::State => if shown.is_playing { "playing" } else { "paused" }.to_owned(),
-        StatusField::Current(EntryField::Entry) => shown.stream.to_string(),
-        StatusField::Current(EntryField::Song) => shown.song(),
-        StatusField::Current(EntryField::Title) => shown.title,
-        StatusField::Current(EntryField::Artist) => shown.name,
-        StatusField::Current(EntryField::AddedBy) => text::clean(&view.room.live()?.by),
-        StatusField::Current(_) | StatusField::Position => String::new(),
-        _ => return None,
-    })
+/// What `--format` says of live sound. It has no album, length or track.
+pub(super) fn field(live: &Live, details: &LiveDetails, field: EntryField) -> String {
+    let caption = Caption::of_live(live, details);
+    match field {
+        EntryField::Entry => caption.id.to_string(),
+        EntryField::Song => caption.song,
+        EntryField::Title => caption.title,
+        EntryField::Artist => caption.artist,
+        _ => String::new(),
+    }
 }
 
 /// Adds `live` to a status. While it takes the place of the current song, the fields about that song follow.
@@ -59,28 +58,37 @@ pub(super) fn put_into(status: &mut Value, view: &View, details: &LiveDetails) {
         "problem": (!details.problem.is_empty()).then_some(&details.problem),
         "must_upgrade": outdated(&view.reply.listeners),
     });
-    let Some(shown) = ShownLive::of(&view.room, details) else { return };
-    status["playing"] = json!(shown.is_playing);
-    status["silent_because"] = json!(shown.silence);
-    status["title"] = json!(shown.title);
-    status["artist"] = json!(shown.name);
+
+    let playing = view.playing();
+    let live = match playing.sound {
+        Sound::Nothing | Sound::Entry(_) => return,
+        Sound::Live(live) => live,
+    };
+    let caption = Caption::of_live(live, details);
+    status["playing"] = json!(playing.is_playing);
+    status["silent_because"] = json!(LiveStatus::of(&view.room, live, details).silence);
+    status["title"] = json!(caption.title);
+    status["artist"] = json!(caption.artist);
     for of_song in ["entry", "track", "frame", "frames", "sample_rate"] {
         status[of_song] = Value::Null;
     }
 }
 
-/// The lines in place of those about the current song, if live sound takes its place.
-pub(super) fn current_lines(view: &View, details: &LiveDetails) -> Option<String> {
-    let shown = ShownLive::of(&view.room, details)?;
-    let mut out = format!("{} {}  {}\n", shown.mark(), shown.song(), shown.origin);
-    let votes = view.room.votes(shown.stream);
+/// The lines in place of those about the current song.
+pub(super) fn current_lines(view: &View, live: &Live, details: &LiveDetails) -> String {
+    let playing = view.playing();
+    let song = Caption::of_live(live, details).song;
+    let status = LiveStatus::of(&view.room, live, details);
+    let mut out = format!("{} {song}  {}\n", mark(playing.is_playing), status.origin);
+
+    let votes = view.room.votes(live.stream);
     if !votes.voters.is_empty() {
         out += &format!("  {} to skip\n", text::tally(votes.voters.len(), votes.needed));
     }
-    if let Some(why) = &shown.silence {
+    if let Some(why) = &status.silence {
         out += &format!("  silent: {why}\n");
     }
-    let waiting = view.current();
+    let waiting = playing.queue;
     if let Some(entry) = &waiting.entry {
         let at = text::clock(waiting.position);
         out += &format!("  after the live sound: {}, from {at}\n", text::entry_song(entry));
@@ -88,12 +96,12 @@ pub(super) fn current_lines(view: &View, details: &LiveDetails) -> Option<String
     if let Some(advice) = upgrade_advice(&view.reply.listeners) {
         out += &format!("! {advice}\n");
     }
-    Some(out)
+    out
 }
 
 /// The line about a station that requests have interrupted.
 pub(super) fn interrupted_line(view: &View) -> Option<String> {
-    let live = view.room.live().filter(|live| live.hold == Some(Hold::Interrupted))?;
+    let live = view.playing().interrupted_station?;
     Some(format!("  {} goes on after the requests\n", text::clean(&live.name)))
 }
 
@@ -101,14 +109,17 @@ pub(super) fn interrupted_line(view: &View) -> Option<String> {
 mod tests {
     use jam_proto::time::SharedTime;
 
+    use super::super::{current_lines, status_field};
     use super::*;
+    use crate::print::fields::StatusField;
     use crate::print::live::tests::{empty_room, start_station};
 
     #[test]
     fn a_status_shows_live_sound_and_who_must_upgrade() {
         let mut room = empty_room();
         let details = LiveDetails { title: "Tide".into(), problem: "it is down".into() };
-        assert_eq!(current_lines(&View::at(&room, SharedTime(0)), &details), None);
+        let silent = current_lines(&View::at(&room, SharedTime(0)), None, &details);
+        assert_eq!(silent, "  silent: nothing is queued and nobody has pressed play yet\n");
         start_station(&mut room);
         let mut view = View::at(&room, SharedTime(0));
         view.reply.listeners.push(wire::Listener { user: "cy".into(), ..Default::default() });
@@ -117,9 +128,13 @@ mod tests {
             "  silent: it is down\n",
             "! cy must upgrade Jam to hear live sound\n",
         ];
-        assert_eq!(current_lines(&view, &details), Some(lines.concat()));
-        assert_eq!(field(&view, &details, StatusField::State).as_deref(), Some("playing"));
-        assert_eq!(field(&view, &details, StatusField::Room), None);
+        assert_eq!(current_lines(&view, None, &details), lines.concat());
+        let field = |field| status_field(&view, &details, field);
+        assert_eq!(field(StatusField::State), "playing");
+        assert_eq!(field(StatusField::Room), room.code().to_string());
+        assert_eq!(field(StatusField::Position), "");
+        assert_eq!(field(StatusField::Current(EntryField::Song)), "Radio One — Tide");
+        assert_eq!(field(StatusField::Current(EntryField::AddedBy)), "bob");
 
         let mut status = json!({"playing": false, "entry": 3});
         put_into(&mut status, &view, &details);

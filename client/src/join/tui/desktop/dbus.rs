@@ -11,10 +11,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
-use super::{Control, Playing, Request};
+use super::{Control, DesktopState, Request};
 use crate::options::SeekTo;
-use crate::print::live::ShownLive;
-use crate::print::text;
+use crate::print::playing::Caption;
 
 /// Widgets count on by themselves. They are told of a position that is further than this from their count: µs.
 const JUMP_US: i64 = 1_000_000;
@@ -25,7 +24,7 @@ const ESCAPED_IN_PATHS: &AsciiSet =
 pub(super) async fn run(
     has_media_keys: bool,
     notifies: bool,
-    told: watch::Receiver<Playing>,
+    told: watch::Receiver<DesktopState>,
     asked: &mpsc::Sender<Request>,
 ) {
     let serving = async { if has_media_keys { serve(told.clone(), asked).await } else { Ok(()) } };
@@ -37,7 +36,7 @@ pub(super) async fn run(
 }
 
 async fn serve(
-    mut told: watch::Receiver<Playing>,
+    mut told: watch::Receiver<DesktopState>,
     asked: &mpsc::Sender<Request>,
 ) -> zbus::Result<()> {
     let name = format!("jam.instance{}", std::process::id());
@@ -92,13 +91,13 @@ fn connect(player: &Player, asked: &mpsc::Sender<Request>) {
 }
 
 /// The player sends a signal for each property that changes.
-async fn update(player: &Player, now: &Playing, told_at: Instant) -> zbus::Result<()> {
+async fn update(player: &Player, now: &DesktopState, told_at: Instant) -> zbus::Result<()> {
     let was_playing = player.playback_status() == PlaybackStatus::Playing;
     let passed_us = if was_playing { told_at.elapsed().as_micros() as i64 } else { 0 };
     let (counted_us, position) = (player.position().as_micros() + passed_us, time(now.position));
     player.set_position(position);
     player.set_metadata(metadata(now)).await?;
-    let has_sound = now.entry.is_some() || now.live.is_some();
+    let has_sound = now.caption.is_some();
     let status = match (has_sound, now.is_playing) {
         (false, _) => PlaybackStatus::Stopped,
         (true, true) => PlaybackStatus::Playing,
@@ -119,28 +118,19 @@ async fn update(player: &Player, now: &Playing, told_at: Instant) -> zbus::Resul
     Ok(())
 }
 
-fn metadata(now: &Playing) -> Metadata {
-    if let Some(live) = &now.live {
-        return live_metadata(live);
-    }
-    let Some(entry) = &now.entry else {
+fn metadata(now: &DesktopState) -> Metadata {
+    let Some(caption) = &now.caption else {
         return Metadata::builder().trackid(TrackId::NO_TRACK).build();
     };
-    let mut metadata =
-        Metadata::builder().trackid(track_id(entry.id)).length(time(entry.length())).build();
-    let tag = |tag: &str| Some(text::clean(tag)).filter(|tag| !tag.is_empty());
-    metadata.set_title(tag(&entry.title));
-    metadata.set_artist(tag(&entry.artist).map(|artist| [artist]));
-    metadata.set_album(tag(&entry.album));
-    metadata.set_art_url(now.cover.as_deref().map(url));
-    metadata
-}
+    let tag = |tag: &str| (!tag.is_empty()).then(|| tag.to_owned());
 
-/// It has no length, so widgets show no progress.
-fn live_metadata(live: &ShownLive) -> Metadata {
-    let mut metadata = Metadata::builder().trackid(track_id(live.stream)).build();
-    metadata.set_title(Some(live.title.clone()));
-    metadata.set_artist((!live.name.is_empty()).then(|| [live.name.clone()]));
+    let mut metadata = Metadata::builder().trackid(track_id(caption.id)).build();
+    // Without a length, widgets show no progress.
+    metadata.set_length(caption.length.map(time));
+    metadata.set_title(tag(&caption.title));
+    metadata.set_artist(tag(&caption.artist).map(|artist| [artist]));
+    metadata.set_album(tag(&caption.album));
+    metadata.set_art_url(now.cover.as_deref().map(url));
     metadata
 }
 
@@ -148,25 +138,36 @@ fn track_id(id: EntryId) -> TrackId {
     TrackId::try_from(format!("/jam/entry/{id}")).expect("digits fit into a path")
 }
 
+/// What a notification is about.
+#[derive(PartialEq)]
+enum Subject {
+    Entry(EntryId),
+    /// A stream's songs differ only in their titles.
+    StreamTitle(String),
+}
+
+impl Subject {
+    fn of(caption: &Caption) -> Self {
+        match caption.length {
+            Some(_) => Self::Entry(caption.id),
+            None => Self::StreamTitle(caption.title.clone()),
+        }
+    }
+}
+
 /// Shows each song that begins, in the place of the notification before.
-async fn notify(mut told: watch::Receiver<Playing>) -> zbus::Result<()> {
+async fn notify(mut told: watch::Receiver<DesktopState>) -> zbus::Result<()> {
     let bus = Connection::session().await?;
-    let mut shown = (None, None);
+    let mut shown = None;
     let mut replaced = 0_u32;
     loop {
-        // A stream's songs differ only in their titles.
-        let id = |now: &Playing| {
-            let live = now.live.as_ref().map(|live| live.title.clone());
-            (now.entry.as_ref().map(|entry| entry.id), live)
-        };
-        let begun =
-            told.wait_for(|now| now.is_playing && now.origin.is_some() && id(now) != shown).await;
+        let subject = |now: &DesktopState| now.caption.as_ref().map(Subject::of);
+        let is_news =
+            |now: &DesktopState| now.is_playing && now.origin.is_some() && subject(now) != shown;
+        let begun = told.wait_for(is_news).await;
         let Ok(now) = begun.map(|now| now.clone()) else { return Ok(()) };
-        shown = id(&now);
-        let song = now.entry.as_ref().map(text::entry_song);
-        let Some(summary) = song.or_else(|| now.live.as_ref().map(ShownLive::song)) else {
-            continue;
-        };
+        shown = subject(&now);
+        let Some(summary) = now.caption.map(|caption| caption.song) else { continue };
         // The body may be read as markup.
         let body = now.origin.unwrap_or_default().replace('&', "&amp;").replace('<', "&lt;");
         let (actions, hints) = (Vec::<&str>::new(), HashMap::<&str, Variant>::new());

@@ -1,7 +1,7 @@
 //! The rows below every view: uploads, one message, the current song, and how well it is in step.
 
 use jam_proto::event::Repeat;
-use jam_proto::room::Sounding;
+use jam_proto::playing::Sound;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 
@@ -13,6 +13,7 @@ use crate::join::tui::jobs::Upload;
 use crate::join::tui::messages::Tone;
 use crate::join::tui::model::{Model, Prompt, Target};
 use crate::join::tui::order::changes::Change;
+use crate::print::playing::Caption;
 use crate::print::text;
 
 /// Rows for a message that says what went wrong, and for uploads.
@@ -185,15 +186,20 @@ fn hints(model: &Model) -> &'static [(Action, &'static str)] {
 }
 
 fn player(canvas: &mut Canvas, model: &Model, mut row: Rect) {
-    let Sounding { entry, position, .. } = model.sounding();
+    let playing = model.playing();
+    let position = playing.queue.position;
     let mark =
         canvas.left(&mut row, if model.is_playing() { "▶ " } else { "⏸ " }, canvas.theme.accent);
     canvas.target(mark, Target::Button(Action::Control(Control::Toggle)));
-    if let Some(live) = model.live() {
-        canvas.right(&mut row, " live", canvas.theme.accent);
-        return canvas.text(row, &live.song(), Style::new().bold());
-    }
-    let Some(entry) = entry else { return canvas.text(row, "nothing", canvas.theme.muted) };
+    let entry = match playing.sound {
+        Sound::Nothing => return canvas.text(row, "nothing", canvas.theme.muted),
+        Sound::Entry(entry) => entry,
+        Sound::Live(live) => {
+            let caption = Caption::of_live(live, &model.live_details);
+            canvas.right(&mut row, " live", canvas.theme.accent);
+            return canvas.text(row, &caption.song, Style::new().bold());
+        }
+    };
     let repeat = match model.room().map(|room| room.repeat()) {
         Some(Repeat::All) => " ↻all",
         Some(Repeat::One) => " ↻one",

@@ -1,6 +1,8 @@
 //! The Now view: the current song with its cover and its waveform, what comes next, and what happened lately.
 
 use jam_proto::event::Entry;
+use jam_proto::live::Live;
+use jam_proto::playing::Sound;
 use jam_proto::room::{Room, Sounding};
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
@@ -11,7 +13,8 @@ use super::cover;
 use super::table::{Column, Table};
 use crate::audio::PlayerState;
 use crate::join::tui::model::{Model, Target};
-use crate::print::live::{ShownLive, upgrade_advice, what_follows};
+use crate::print::live::{LiveStatus, upgrade_advice, what_follows};
+use crate::print::playing::Caption;
 use crate::print::{episodes, text};
 
 /// The least size of a view that has a cover, and space between its parts.
@@ -34,12 +37,15 @@ const HERE: [Column; 3] =
 
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Rect) {
     let is_roomy = area.width >= WITH_COVER.0 && area.height >= WITH_COVER.1;
-    if let Some(live) = model.live() {
-        live_sound(canvas, model, room, &live, &mut area);
-        take_top(&mut area, u16::from(is_roomy));
-        return lists(canvas, model, room, area);
-    }
-    let sounding = model.sounding();
+    let playing = model.playing();
+    let sounding = match playing.sound {
+        Sound::Nothing | Sound::Entry(_) => playing.queue,
+        Sound::Live(live) => {
+            live_sound(canvas, model, room, live, &mut area);
+            take_top(&mut area, u16::from(is_roomy));
+            return lists(canvas, model, room, area);
+        }
+    };
     let pixels = model.details().and_then(|details| details.cover.as_deref()).filter(|_| is_roomy);
     let rows = match pixels {
         Some(_) => (area.height * 2 / 5).clamp(SONG_ROWS, COVER_ROWS_MAX),
@@ -80,17 +86,19 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
 }
 
 /// Takes its rows off the top.
-fn live_sound(canvas: &mut Canvas, model: &Model, room: &Room, live: &ShownLive, area: &mut Rect) {
+fn live_sound(canvas: &mut Canvas, model: &Model, room: &Room, live: &Live, area: &mut Rect) {
     let theme = model.theme;
+    let caption = Caption::of_live(live, &model.live_details);
+    let status = LiveStatus::of(room, live, &model.live_details);
     let votes = room.votes(live.stream);
     let tally = format!("{} to skip", text::tally(votes.voters.len(), votes.needed));
     let warnings = [
-        live.silence_here(model.look.status.state == PlayerState::Playing),
+        status.silence_here(model.look.status.state == PlayerState::Playing),
         (!votes.voters.is_empty()).then_some(tally),
         upgrade_advice(&model.here),
     ];
-    canvas.line(area, &live.title, theme.accent.bold());
-    canvas.line(area, &joined([live.name.clone(), live.origin.clone()]), Style::new());
+    canvas.line(area, &caption.title, theme.accent.bold());
+    canvas.line(area, &joined([caption.artist, status.origin]), Style::new());
     for warning in warnings.into_iter().flatten() {
         canvas.paragraph(area, &warning, theme.warning);
     }

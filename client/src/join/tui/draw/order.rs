@@ -14,6 +14,7 @@ use crate::join::tui::action::Action;
 use crate::join::tui::model::{Model, Target};
 use crate::join::tui::order::song_name;
 use crate::join::tui::rights;
+use crate::print::playing::queue_waits_for;
 use crate::print::{rows, text};
 
 pub(super) fn draw(
@@ -115,8 +116,7 @@ fn cells(model: &Model, window: &OrderWindow, at: usize, row: &OrderRow) -> ([St
     };
     let is_marked = model.order.marked.contains_key(&row.row);
     let upvotes = format!("{}{}", if row.upvoted { '▲' } else { '△' }, row.upvotes);
-    // Live sound has no known end.
-    let after_ms = row.after_ms.filter(|_| model.room().and_then(Room::current_live).is_none());
+    let after_ms = if model.playing().holds_queue() { None } else { row.after_ms };
     let starts_in =
         after_ms.map(|ms| text::clock(Flicks(current_left(model, window).0 + millis(ms).0)));
     let cells = [
@@ -160,7 +160,7 @@ fn summary(model: &Model, window: &OrderWindow) -> String {
     let parts = [
         (!order.query().is_empty()).then_some(search),
         (!order.marked.is_empty()).then(|| format!("{} marked", order.marked.len())),
-        model.live().map(|_| "after the live sound".to_owned()),
+        queue_waits_for(&model.playing().sound).map(|sound| format!("after {sound}")),
         Some(text::count(window.len(), "song")),
         undo_hint(model),
         model.is_shuffled().then(|| "shuffle on".to_owned()),

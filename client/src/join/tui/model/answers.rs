@@ -2,6 +2,7 @@
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::playing::Sound;
 use jam_proto::wire::v1::SubmitReply;
 
 use super::{Model, Page};
@@ -11,6 +12,7 @@ use crate::join::tui::fetches::Fetched;
 use crate::join::tui::jobs::{Ended, Purpose};
 use crate::join::tui::messages::Tone;
 use crate::print::output::UNCHANGED;
+use crate::print::playing::name;
 use crate::print::text;
 
 impl Model {
@@ -57,12 +59,8 @@ impl Model {
     /// What an edit does, such as `removing Slow Tide`.
     pub fn doing(&self, command: &Command) -> String {
         let song = |id| {
-            let live = self.look.room.as_ref().and_then(|room| room.live());
-            if let Some(live) = live.filter(|live| live.stream == id) {
-                return text::clean(&live.name);
-            }
-            let entry = self.look.room.as_ref().and_then(|room| room.entry(id));
-            entry.map_or_else(|| "a song".to_owned(), |entry| text::entry_song(&entry))
+            let sound = self.look.room.as_ref().map(|room| Sound::with_id(room, id));
+            sound.as_ref().and_then(name).unwrap_or_else(|| "a song".to_owned())
         };
         match *command {
             Command::Enqueue { .. } => "adding a song".to_owned(),

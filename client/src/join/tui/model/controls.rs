@@ -3,13 +3,14 @@
 use jam_proto::command::Command;
 use jam_proto::event::Repeat;
 use jam_proto::ids::EntryId;
-use jam_proto::room::{Room, Sounding};
+use jam_proto::playing::{Ability, Sound};
+use jam_proto::room::Room;
 use jam_proto::time::Flicks;
 
 use super::Model;
 use crate::join::keys::STEP_SECS;
 use crate::join::tui::action::{Action, Control};
-use crate::join::tui::desktop::{Playing, Request};
+use crate::join::tui::desktop::{DesktopState, Request};
 use crate::join::tui::edits::Edit;
 use crate::join::tui::messages::Tone;
 use crate::join::tui::order::changes::{Call, Change};
@@ -18,6 +19,7 @@ use crate::join::tui::rights::{self, ANOTHERS};
 use crate::join::volume::Volume;
 use crate::listener::reaction::id_meant_by_skip;
 use crate::options::SeekTo;
+use crate::print::live::LiveStatus;
 
 const DRY: &str = "no song is current; add one first";
 
@@ -35,28 +37,36 @@ impl Model {
     }
 
     /// What the desktop is told.
-    pub fn playing(&self) -> Playing {
-        let Sounding { entry, position, .. } = self.sounding();
-        let live = self.live();
-        let entry = entry.filter(|_| live.is_none());
-        let id = entry.as_ref().map(|entry| entry.id);
+    pub fn desktop_state(&self) -> DesktopState {
+        let playing = self.playing();
+        let id = playing.sound.entry().map(|entry| entry.id);
+        let position = playing.position().unwrap_or_default();
         let may = |command| {
             self.room()
                 .is_some_and(|room| rights::check(&self.user, room, &command, self.at()).is_ok())
         };
-        Playing {
-            cover: self.details().and_then(|it| Some(it.cover_file.as_ref()?.0.clone())),
-            origin: live.as_ref().map(|live| live.origin.clone()).or_else(|| self.origin()),
+        let (origin, details) = match playing.sound {
+            Sound::Nothing => (None, None),
+            Sound::Entry(_) => (self.origin(), self.details()),
+            Sound::Live(live) => {
+                let status = self.room().map(|room| LiveStatus::of(room, live, &self.live_details));
+                (status.map(|status| status.origin), None)
+            }
+        };
+
+        DesktopState {
+            caption: self.caption(),
+            cover: details.and_then(|it| Some(it.cover_file.as_ref()?.0.clone())),
+            origin,
             is_playing: self.is_playing(),
             is_shuffled: self.is_shuffled(),
-            position: if live.is_some() { Flicks::ZERO } else { position },
+            position,
             volume_percent: if self.volume.is_muted { 0 } else { self.volume.percent },
-            may_skip: self.skippable().is_some_and(|entry| may(Command::Skip { entry })),
+            may_skip: playing.sound.id().is_some_and(|entry| may(Command::Skip { entry })),
             may_go_back: may(Command::Back { entry: id }),
             may_pause: may(Command::Pause { entry: id }),
-            may_seek: id.is_some() && may(Command::Seek { entry: ANOTHERS, position }),
-            entry,
-            live,
+            may_seek: playing.entry_for(Ability::Seek).is_some()
+                && may(Command::Seek { entry: ANOTHERS, position }),
         }
     }
 
@@ -92,14 +102,17 @@ impl Model {
     }
 
     pub(super) fn seek(&mut self, to: SeekTo) {
-        if let Some(live) = self.live() {
-            // The room says why it refuses.
-            let seek = Command::Seek { entry: live.stream, position: Flicks::ZERO };
-            self.submit(vec![Edit::new(seek)]);
-            return;
-        }
-        let Sounding { entry: Some(current), position, .. } = self.sounding() else {
-            return self.tell(Tone::Refused, DRY);
+        let playing = self.playing();
+        let position = playing.queue.position;
+        let current = match playing.sound {
+            Sound::Nothing => return self.tell(Tone::Refused, DRY),
+            Sound::Entry(entry) => entry,
+            Sound::Live(live) => {
+                // The room says why it refuses.
+                let seek = Command::Seek { entry: live.stream, position: Flicks::ZERO };
+                self.submit(vec![Edit::new(seek)]);
+                return;
+            }
         };
         let seek = |position| Command::Seek { entry: current.id, position };
         self.submit_with_undo(seek(to.from(position, current.length())), seek(position));
@@ -128,8 +141,8 @@ impl Model {
             let parts = [why].into_iter().chain(vote.filter(|_| may_vote));
             return self.tell(Tone::Refused, parts.collect::<Vec<_>>().join("; "));
         }
-        if self.live().is_some() {
-            // Only its sender can start it again.
+        if self.playing().forbids(Ability::GoBack) {
+            // Only its sender can start live sound again.
             self.submit(vec![Edit::new(skip)]);
             return;
         }
@@ -156,7 +169,7 @@ impl Model {
 
     /// What a skip or a vote is about: the live sound, or else the current song.
     pub(super) fn skippable(&self) -> Option<EntryId> {
-        self.live().map(|live| live.stream).or_else(|| self.current())
+        self.playing().sound.id()
     }
 
     fn tell_nothing_is_meant(&mut self) {

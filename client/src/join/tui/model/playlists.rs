@@ -1,6 +1,7 @@
 //! The keys for likes and playlists. Each runs a command of `jam`, and the lists show its result.
 
 use jam_proto::library::Selection;
+use jam_proto::playing::Ability;
 use jam_proto::playlists::LIKES;
 use tui_input::Input;
 
@@ -150,9 +151,10 @@ impl Model {
             View::Queue => {
                 self.queue.selected().map(|entry| of_track(entry.track)).into_iter().collect()
             }
-            // The current song only waits.
-            _ if self.room().is_some_and(|room| room.current_live().is_some()) => Vec::new(),
-            _ => self.sounding().entry.map(|entry| of_track(entry.track)).into_iter().collect(),
+            _ => {
+                let track = self.playing().entry_for(Ability::Like).map(|entry| entry.track);
+                track.map(of_track).into_iter().collect()
+            }
         };
         if ids.is_empty() {
             self.tell(Tone::Refused, "select something from the library or the queue first");

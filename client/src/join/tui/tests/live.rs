@@ -3,7 +3,7 @@
 use super::Scene;
 use crate::join::tui::action::Control;
 use crate::join::tui::desktop::Request;
-use crate::print::live::tests::start_station;
+use crate::print::live::tests::{STREAM, start_station};
 
 fn with_station() -> Scene {
     let mut scene = Scene::new(&["Waiting"]);
@@ -21,9 +21,10 @@ fn live_sound_is_shown_in_place_of_the_song_that_waits() {
         assert!(screen.contains(words), "{words}: {screen}");
     }
     assert!(scene.model.title().starts_with("▶ Radio One — Tide"));
-    let desktop = scene.model.playing();
+    let desktop = scene.model.desktop_state();
     assert!(desktop.is_playing && desktop.may_skip && !desktop.may_seek);
-    assert!(desktop.entry.is_none());
+    let caption = desktop.caption.expect("there is a sound");
+    assert_eq!((caption.id, caption.title.as_str(), caption.length), (STREAM, "Tide", None));
 }
 
 #[test]

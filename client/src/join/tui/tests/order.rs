@@ -288,7 +288,7 @@ fn a_refill_is_no_news_and_other_notices_keep_their_order() {
 #[test]
 fn the_desktop_sees_the_list_and_sets_its_shuffle() {
     let mut scene = scene();
-    let playing = scene.model.playing();
+    let playing = scene.model.desktop_state();
     assert_eq!((playing.is_shuffled, playing.origin.as_deref()), (true, Some("from All songs")));
     scene.model.grant(Request::Shuffle(false));
     assert_eq!(accept(&mut scene), [Call::Shuffle(false)]);
