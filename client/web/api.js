@@ -52,6 +52,15 @@
  * @property {'paused' | 'idle' | 'interrupted' | null} hold
  */
 
+/** @typedef {'seek' | 'go_back' | 'guest_control' | 'like' | 'lyrics' | 'scrobble' | 'list'} Ability */
+
+/**
+ * @typedef {object} NowPlaying Which of `entries` and `live` is the room's sound.
+ * @property {string} kind `song`, `announcement` or `live`. An episode counts as a song.
+ * @property {number} entry Or the `stream` of live sound.
+ * @property {Ability[]} forbids
+ */
+
 /**
  * @typedef {object} RoomState
  * @property {number} revision
@@ -60,6 +69,7 @@
  * @property {Span[]} spans
  * @property {Entry[]} entries The current one first.
  * @property {number} entries_total
+ * @property {NowPlaying | null} [now_playing] An older node sends none.
  * @property {{by: Person[], needed: number}} votes
  * @property {{id: string, title: string, shuffle: boolean, entries: number[]} | null} [list] An older node sends none.
  * @property {string} repeat

@@ -72,6 +72,7 @@
  * @property {string} repeat
  * @property {{id: string, title: string, shuffle: boolean} | null} list
  * @property {(right: string) => boolean} may
+ * @property {(ability: import('./api.js').Ability) => boolean} [forbids] What the sound rules out.
  * @property {(ms: number) => Promise<boolean>} seek
  * @property {() => unknown} toggle
  * @property {() => unknown} skip

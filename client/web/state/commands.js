@@ -49,7 +49,7 @@ export async function submit(request) {
 }
 
 /** Commands name the song or the live sound that was seen, so that two who skip at once skip one song. */
-const seenEntry = () => visit.live?.stream ?? visit.current?.entry ?? 0;
+const seenEntry = () => visit.playing.id;
 
 /** @param {'play' | 'pause' | 'skip' | 'back' | 'vote'} kind */
 export const control = (kind) => command({ kind, entry: seenEntry() });

@@ -41,3 +41,6 @@ export const loadEpisode = async (id) => (await rpc('Podcasts/List', { id })).ep
 
 export const currentLyrics = ofCurrent(loadLyrics);
 export const currentEpisode = ofCurrent(loadEpisode);
+
+/** A room does not know, because an episode may be private. The library answers for this user. */
+export const isEpisode = () => !!(deck().isEpisode ?? currentEpisode().value);

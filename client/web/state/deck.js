@@ -11,13 +11,14 @@ import { visit } from './visit.js';
 const room = {
   rate: 1,
   get song() {
-    return visit.current && !visit.live ? asRow(visit.current) : null;
+    const { entry } = visit.playing;
+    return entry && asRow(entry);
   },
   get live() {
     return liveRow();
   },
   get key() {
-    return visit.hasSound ? `${visit.code} ${visit.live?.stream ?? visit.current?.entry}` : '';
+    return visit.hasSound ? `${visit.code} ${visit.playing.id}` : '';
   },
   get isPlaying() {
     return visit.isPlaying;
@@ -26,7 +27,7 @@ const room = {
     return visit.isJam;
   },
   get positionMs() {
-    return visit.live ? 0 : visit.positionMs;
+    return visit.playing.forbids('seek') ? 0 : visit.positionMs;
   },
   get repeat() {
     return visit.state?.repeat ?? 'off';
@@ -34,8 +35,12 @@ const room = {
   get list() {
     return visit.state?.list ?? null;
   },
-  may: (right) =>
-    visit.live ? right !== 'seek' && visit.may(right) : visit.may(right, right === 'skip' ? visit.current : null),
+  may(right) {
+    if (right === 'skip') return visit.maySkip;
+    if (right === 'seek' && visit.playing.forbids('seek')) return false;
+    return visit.may(right);
+  },
+  forbids: (ability) => visit.playing.forbids(ability),
   skip: () => control('skip'),
   back: () => control('back'),
   shuffle: async () => (await import('./queue.js')).shuffle(),

@@ -5,7 +5,7 @@ import { attempt } from '../ui/overlays.js';
 import { changed, changes, events, player } from './app.js';
 import { control } from './commands.js';
 import { coverUrl } from './covers.js';
-import { currentEpisode } from './current.js';
+import { isEpisode } from './current.js';
 import { deck, decks } from './deck.js';
 import { areControlledMuted, controlled, muteControlled, remoteAction } from './remote.js';
 import { sound } from './sound.js';
@@ -107,13 +107,13 @@ export function startLockScreen() {
 function actions() {
   // A thumb in a pocket must not seek for a whole party.
   const seeks = deck().may('seek') && !deck().isShared;
-  const jumps = seeks && !!(deck().isEpisode ?? currentEpisode().value);
+  const jumps = seeks && isEpisode();
   const jump = (/** @type {number} */ secs) => deck().seek(deck().positionMs + 1000 * secs);
   return {
     play: resume,
     pause: pauseForMe,
     nexttrack: deck().may('skip') && (() => deck().skip()),
-    previoustrack: deck().may('back') && !deck().live && (() => deck().back()),
+    previoustrack: deck().may('back') && !deck().forbids?.('go_back') && (() => deck().back()),
     seekto: seeks && (({ seekTime = 0 }) => deck().seek(1000 * seekTime)),
     seekbackward: jumps && (({ seekOffset = JUMP_SECS.back }) => jump(-seekOffset)),
     seekforward: jumps && (({ seekOffset = JUMP_SECS.forward }) => jump(seekOffset)),

@@ -1,10 +1,10 @@
 // Reading and editing all that the room will play. The socket carries only the queued entries, so views fetch what they show.
 
 import { counted, duration } from '../ui/format.js';
-import { isAnnouncement } from './announcements.js';
 import { changed, nodes, rpc, watch } from './app.js';
 import { asRow } from './catalog.js';
 import { connectedRoom } from './commands.js';
+import { isAnnouncement } from './playing.js';
 import { rpcWhenPrepared } from './preparing.js';
 import { visit } from './visit.js';
 

@@ -41,8 +41,9 @@ function setOwn(minutes) {
 
 function leftMs() {
   if (typeof sleep.until === 'number') return sleep.until - Date.now();
-  if (!sleep.until || decks.local || visit.live || !visit.current || !visit.isPlaying) return null;
-  return visit.current.length_ms - visit.positionMs - BEFORE_END_MS;
+  const { entry, isPlaying } = visit.playing;
+  if (!sleep.until || decks.local || !entry || !isPlaying) return null;
+  return entry.length_ms - visit.positionMs - BEFORE_END_MS;
 }
 
 function schedule() {

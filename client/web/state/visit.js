@@ -5,8 +5,8 @@ import { Probes } from '../net/probes.js';
 import { Room } from '../net/room.js';
 import { isPhone } from '../sound/phone.js';
 import { positionAt, spanAt } from '../sound/timeline.js';
-import { isAnnouncement } from './announcements.js';
 import { changed, clock, events, nodes, player, userName } from './app.js';
+import { playingOf } from './playing.js';
 import { tellRemovals } from './removals.js';
 
 /** @import {Entry, Failure} from '../api.js' */
@@ -90,21 +90,21 @@ class Visit {
     return this.may('back');
   }
 
-  /** A command shows at once, though it is heard a moment later. */
-  get isPlaying() {
-    if (this.live) return !this.live.hold;
-    return this.state?.spans.at(-1)?.playing ?? false;
+  get playing() {
+    return playingOf(this.state, this.current);
   }
 
-  /** The live sound that takes the place of the current song, which waits. A station that requests have interrupted is none. */
+  get isPlaying() {
+    return this.playing.isPlaying;
+  }
+
   get live() {
-    const live = this.state?.live;
-    return live && live.hold !== 'interrupted' ? live : null;
+    return this.playing.live;
   }
 
   /** Whether there is something to play. */
   get hasSound() {
-    return !!(this.live ?? this.current);
+    return this.playing.id !== 0;
   }
 
   /** The head of the queue, the current song first. While no node says that a song has ended, the spans do. */
@@ -138,11 +138,16 @@ class Visit {
       : '';
   }
 
-  /** @param {string} right One of `You.may`. @param {Entry | null} [entry] One's own entries need only `edit_own`. */
-  may(right, entry) {
-    if (!this.room || this.isWall) return false;
-    if (isAnnouncement(entry ?? null)) return this.room.may('back');
-    return this.room.may(right) || (!!entry && this.room.isYou(entry.added_by) && this.room.may('edit_own'));
+  /** @param {string} right One of `You.may`. */
+  may(right) {
+    return !!this.room && !this.isWall && this.room.may(right);
+  }
+
+  /** One's own entry needs only `edit_own`. */
+  get maySkip() {
+    const { entry, forbids } = this.playing;
+    if (forbids('guest_control')) return this.isDj;
+    return this.may('skip') || (!!entry && !!this.room?.isYou(entry.added_by) && this.may('edit_own'));
   }
 
   /** @param {import('../api.js').Person} person */

@@ -23,8 +23,8 @@ export function startParty() {
   startMissedTimes();
   live(
     undefined,
-    () => [isAtParty(), !visit.current, !visit.live],
-    () => isAtParty() && visit.current && !visit.live && reactButton(),
+    () => [isAtParty(), !visit.playing.entry],
+    () => isAtParty() && visit.playing.entry && reactButton(),
     slots.react,
   );
   const key = () => [ownNext(), ending(), visit.isDj, visit.code, offered, isOffered()];

@@ -2,7 +2,7 @@
 
 import { currentPath, go } from '../../state/address.js';
 import { startSavingPositions } from '../../state/bookmarks.js';
-import { currentEpisode, currentLyrics } from '../../state/current.js';
+import { currentEpisode, currentLyrics, isEpisode } from '../../state/current.js';
 import { deck } from '../../state/deck.js';
 import { JUMP_SECS } from '../../state/lock-screen.js';
 import { visit } from '../../state/visit.js';
@@ -13,7 +13,7 @@ import { isExpanded, slots } from './player.js';
 
 export function startCaptions() {
   startSavingPositions();
-  const isEpisode = () => !visit.isWall && !!(deck().isEpisode ?? currentEpisode().value);
+  const showsEpisode = () => !visit.isWall && isEpisode();
   const isOpen = () => currentPath() === '/lyrics' && !isExpanded();
   let returnPath = '/';
   const toggle = () => {
@@ -22,15 +22,15 @@ export function startCaptions() {
   };
   live(
     undefined,
-    () => [isEpisode(), isOpen()],
+    () => [showsEpisode(), isOpen()],
     () =>
-      iconButton('lyrics', isEpisode() ? 'Chapters and notes' : 'Lyrics', toggle, {
+      iconButton('lyrics', showsEpisode() ? 'Chapters and notes' : 'Lyrics', toggle, {
         id: 'open-lyrics',
         ariaPressed: `${isOpen()}`,
       }),
     slots.lyrics,
   );
-  const jumps = () => isEpisode() && deck().may('seek');
+  const jumps = () => showsEpisode() && deck().may('seek');
   live(undefined, jumps, () => jumps() && jumpButton('rewind', `−${JUMP_SECS.back}`, -JUMP_SECS.back), slots.rewind);
   live(
     undefined,

@@ -1,7 +1,6 @@
 // The one player: a bar on a desktop, a mini-player on a phone, and the full screen on both.
 
 import { isIos } from '../../sound/phone.js';
-import { isAnnouncement } from '../../state/announcements.js';
 import { changed, events, watch } from '../../state/app.js';
 import { control } from '../../state/commands.js';
 import { deck, decks } from '../../state/deck.js';
@@ -88,9 +87,7 @@ export function playerBar() {
     write(title, current?.title ?? 'Nothing is playing');
     const mayAdd = visit.may('add') && !visit.state?.requests_closed;
     write(artist, current ? current.artist || (deck().live ? 'Live' : '') : mayAdd ? 'Add a song to begin' : '');
-    const notes = decks.local
-      ? ['On this device']
-      : [origin(), !visit.live && visit.current?.note, visit.isJam && activity()];
+    const notes = decks.local ? ['On this device'] : [origin(), visit.playing.entry?.note, visit.isJam && activity()];
     write(about, notes.filter(Boolean).join(' · '));
   });
   return live(
@@ -113,7 +110,7 @@ function controls() {
       deck().may('skip'),
       repeat,
       list?.shuffle,
-      isAnnouncement(visit.current),
+      visit.playing.forbids('guest_control'),
     ];
   };
   return live(undefined, key, () => hasDeck() && buttons(deck()), h('div', 'controls'));
@@ -134,7 +131,10 @@ function buttons(it) {
         ariaPressed: list && `${list.shuffle}`,
       }),
     it.may('back') &&
-      iconButton('back', 'Previous song', () => it.back(), { id: 'back', disabled: isClosed || !!it.live }),
+      iconButton('back', 'Previous song', () => it.back(), {
+        id: 'back',
+        disabled: isClosed || !!it.forbids?.('go_back'),
+      }),
     slots.rewind,
     it.may('pause') && iconButton(plays ? 'pause' : 'play', verb, () => it.toggle(), { id: 'toggle', disabled }),
     slots.forward,
@@ -151,7 +151,7 @@ function buttons(it) {
 }
 
 function voteButton() {
-  if (!visit.live && isAnnouncement(visit.current)) return null;
+  if (visit.playing.forbids('guest_control')) return null;
   if (!visit.state || !visit.may('vote')) return null;
   const { by, needed } = visit.state.votes;
   const hasVoted = by.some((person) => visit.room?.isYou(person));

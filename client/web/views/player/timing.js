@@ -2,7 +2,7 @@
 
 import { local, SPEEDS } from '../../local/deck.js';
 import { player } from '../../state/app.js';
-import { currentEpisode } from '../../state/current.js';
+import { currentEpisode, isEpisode } from '../../state/current.js';
 import { deck, decks } from '../../state/deck.js';
 import { playEpisodeHere } from '../../state/episodes.js';
 import { controlled, remoteAction } from '../../state/remote.js';
@@ -15,8 +15,6 @@ import { duration } from '../../ui/format.js';
 import { attempt, dialog, toast } from '../../ui/overlays.js';
 
 const SLEEP_MINUTES = [5, 10, 15, 20, 30, 45, 60, 90];
-
-const isEpisode = () => !!(deck().isEpisode ?? currentEpisode().value);
 
 export function speedButton() {
   const label = () => !deck().isShared && isEpisode() && `${deck().rate}×`;

@@ -163,8 +163,8 @@ function card(row, state, remark) {
 }
 
 function interruptedStation() {
-  const station = visit.state?.live;
-  if (station?.hold !== 'interrupted') return null;
+  const station = visit.playing.interruptedStation;
+  if (!station) return null;
   return h(
     'p',
     'setting quiet small',
