@@ -68,8 +68,7 @@ impl Author {
     }
 
     /// Whether its entries are announcements rather than songs.
-    #[doc(hidden)]
-    pub fn is_announcement(&self) -> bool {
+    pub(crate) fn is_announcement(&self) -> bool {
         self.id() == Some(ANNOUNCER_ID)
     }
 
