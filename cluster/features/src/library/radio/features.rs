@@ -106,9 +106,9 @@ fn unanalyzed(state: &Shard) -> Vec<TrackId> {
 fn queued_ahead(state: &Shard, now: SharedTime) -> BTreeSet<TrackId> {
     let mut ahead = BTreeSet::new();
     let mut current = BTreeSet::new();
-    for code in state.ordered_rooms() {
+    for code in state.orders().ordered_rooms(state.core()) {
         let Some(room) = state.room(code) else { continue };
-        let Some(order) = state.stored_order(code) else { continue };
+        let Some(order) = state.orders().stored_order(code) else { continue };
         let queue = room.queue_at(now.max(room.last_effective()));
         let Some((first, waiting)) = queue.split_first() else { continue };
 
