@@ -9,17 +9,41 @@
 //!
 //! | Layer | Job |
 //! | --- | --- |
-//! | `station_streams` | Fetching the radio stations that rooms play |
-//! | `listening` | The speakers of accounts, plays and reports |
+//! | `schedules` | Weekly times, announcements and wall texts |
+//! | `stations` | Saved radio stations, and the fetching of those that rooms play |
 //! | `live` | Live sound, and the relay of its chunks |
-//! | `library` | Music folders, search, and queueing from the catalog |
+//! | `speakers` | The speakers of accounts and of the house, and sleep timers |
+//! | `bridges` | Connects bridges with those who control their devices |
+//! | `podcasts` | Episodes, audiobooks and their positions |
+//! | `downloads` | What a download holds, its lease, and its plays |
+//! | `plays` | Histories, statistics and reports |
+//! | `party` | Reactions, wishes, the last song and the recap |
+//! | `playlists` | Playlists, likes, ratings, follows and inboxes |
+//! | `radio` | Radios, autoplay, similar songs and mixes |
+//! | `orders` | All that a room will play, and the copying of its next songs |
+//! | `cursors` | What takes the place of orders at feature level 11 |
+//! | `library` | Music folders, copies, search, and queueing from the catalog |
+//! | `fetching` | Who may make a node fetch an address |
+//! | `changes` | Reads the replicated state, and commits changes |
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
+pub mod bridges;
+pub mod changes;
+pub mod cursors;
+pub mod downloads;
+pub mod fetching;
 pub mod library;
-pub mod listening;
 pub mod live;
-pub mod station_streams;
+pub mod orders;
+pub mod party;
+pub mod playlists;
+pub mod plays;
+pub mod podcasts;
+pub mod radio;
+pub mod schedules;
+pub mod speakers;
+pub mod stations;
 
 /// Marks a request that came as JSON, in its extensions.
 #[derive(Clone, Copy, Debug)]

@@ -2,6 +2,7 @@
 
 pub mod chunks;
 pub mod relay;
+pub(crate) mod station_client;
 pub mod watchdog;
 
 use std::sync::Arc;
@@ -22,9 +23,9 @@ use jam_proto::wire::v1::live_server::Live;
 use tonic::{Code, Request, Response, Status};
 
 use self::relay::Relay;
-use crate::library::changes::{Changes, operation};
-use crate::library::fetching::refusal;
-use crate::library::stations::probe;
+use self::station_client::probe;
+use crate::changes::{Changes, operation};
+use crate::fetching::refusal;
 
 type Reply<T> = Result<Response<T>, Status>;
 

@@ -8,7 +8,7 @@ use jam_api::services::relay::RelayService;
 use jam_api::services::scrobbling::{
     AnnounceSongs, NowPlaying, ScrobbleClient, ScrobblingService, SendListens,
 };
-use jam_features::library::changes::Changes;
+use jam_features::changes::Changes;
 use jam_features::library::sources::Sources;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::app_keys_server::AppKeysServer;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
-use jam_features::library::changes::Changes;
-use jam_features::listening::bridges::BridgesService;
+use jam_features::bridges::BridgesService;
+use jam_features::changes::Changes;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::bridge_relay_server::BridgeRelayServer;
 use tokio::task::JoinSet;

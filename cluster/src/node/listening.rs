@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
-use jam_features::library::changes::Changes;
-use jam_features::listening::bridges::BridgesService;
-use jam_features::listening::heartbeats::{DropDeadSpeakers, Liveness};
-use jam_features::listening::plays::PlaysService;
-use jam_features::listening::retention::FoldOldPlays;
-use jam_features::listening::sleep::EndSleepTimers;
-use jam_features::listening::speakers::SpeakersService;
+use jam_features::bridges::BridgesService;
+use jam_features::changes::Changes;
+use jam_features::plays::PlaysService;
+use jam_features::plays::retention::FoldOldPlays;
+use jam_features::speakers::SpeakersService;
+use jam_features::speakers::heartbeats::{DropDeadSpeakers, Liveness};
+use jam_features::speakers::sleep::EndSleepTimers;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::heartbeats_server::HeartbeatsServer;
 use jam_songs::blobs::Blobs;

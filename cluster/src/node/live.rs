@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
-use jam_features::library::changes::Changes;
+use jam_features::changes::Changes;
 use jam_features::live::LiveService;
 use jam_features::live::chunks::ChunksService;
 use jam_features::live::relay::Relay;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
-use jam_features::library::changes::Changes;
-use jam_features::library::party::PartyService;
-use jam_features::library::party::reactions::Reactions;
+use jam_features::changes::Changes;
+use jam_features::party::PartyService;
+use jam_features::party::reactions::Reactions;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::reaction_relay_server::ReactionRelayServer;
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
+use jam_features::changes::Changes;
 use jam_features::library::catalog::SmartLists;
-use jam_features::library::changes::Changes;
-use jam_features::library::playlists::PlaylistService;
-use jam_features::library::playlists::social::SocialService;
+use jam_features::playlists::PlaylistService;
+use jam_features::playlists::social::SocialService;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 
 use super::Parts;

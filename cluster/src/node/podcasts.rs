@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
-use jam_features::library::changes::Changes;
-use jam_features::listening::podcasts::{PodcastsService, ResumeEntries};
+use jam_features::changes::Changes;
+use jam_features::podcasts::{PodcastsService, ResumeEntries};
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_songs::blobs::Blobs;
 use tokio::task::JoinSet;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
-use jam_features::library::changes::Changes;
-use jam_features::library::radio::Recommender;
-use jam_features::library::radio::autoplay::PickSongs;
-use jam_features::library::radio::features::AnalyzeSongs;
+use jam_features::changes::Changes;
+use jam_features::radio::Recommender;
+use jam_features::radio::autoplay::PickSongs;
+use jam_features::radio::features::AnalyzeSongs;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use tokio::task::JoinSet;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
 use jam_api::services::sources::SourcesService;
-use jam_features::library::changes::Changes;
+use jam_features::changes::Changes;
 use jam_features::library::details::albums::job::RegroupAlbums;
 use jam_features::library::sources::{MarkSourcesOffline, Sources};
 use jam_proto::limits::REQUEST_BYTES_MAX;

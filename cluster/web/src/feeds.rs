@@ -16,8 +16,8 @@ use prost::Message;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::changes::Versioned;
 use super::view::{Here, RoomView, Spans};
+use crate::changes::Versioned;
 
 /// Songs end, and renditions are made, without an event. A feed looks so often for that.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

@@ -10,7 +10,7 @@ use futures_util::future::{Fuse, FusedFuture};
 use jam_api::calls::json::{encode, parse};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::task::bucket::Bucket;
-use jam_features::library::order::removed;
+use jam_features::orders::removed;
 use jam_proto::author::{Author, User};
 use jam_proto::rules::{Role, Settings};
 use jam_proto::wire::v1::RemovedRequest;

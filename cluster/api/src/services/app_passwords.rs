@@ -10,7 +10,7 @@ mod secret;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
-use jam_features::library::changes::{Changes, operation};
+use jam_features::changes::{Changes, operation};
 use jam_people::Requester;
 use jam_proto::answer::Id;
 use jam_proto::ids::check_text;

@@ -10,11 +10,11 @@ mod lists;
 use std::sync::Arc;
 
 use http::Extensions;
-use jam_features::library::changes::Changes;
-use jam_features::library::playlists::PlaylistService;
-use jam_features::library::radio::Recommender;
-use jam_features::listening::plays::PlaysService;
-use jam_features::listening::podcasts::PodcastsService;
+use jam_features::changes::Changes;
+use jam_features::playlists::PlaylistService;
+use jam_features::plays::PlaysService;
+use jam_features::podcasts::PodcastsService;
+use jam_features::radio::Recommender;
 use jam_people::Requester;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::User;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
-use jam_features::library::changes::{Changes, operation, viewer};
+use jam_features::changes::{Changes, operation, viewer};
 use jam_features::library::queueing::{Queueing, parse_id};
 use jam_features::library::{details, rows};
 use jam_people::{Requester, names};

@@ -2,7 +2,7 @@
 
 use http::HeaderMap;
 use jam_engine::error::api_error::ApiError;
-use jam_features::library::changes::{Changes, viewer};
+use jam_features::changes::{Changes, viewer};
 use jam_features::library::rows;
 use jam_people::Requester;
 use jam_proto::library::Selection;

@@ -9,7 +9,7 @@ use http::{Extensions, StatusCode};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_engine::task::on_runtime::in_own_task;
-use jam_features::library::changes::browsing_viewer;
+use jam_features::changes::browsing_viewer;
 use jam_features::library::sources::lyrics_to_wire;
 use jam_people::Requester;
 use jam_proto::command::Rejection;

@@ -1,7 +1,7 @@
 //! The `Regions` service, for operators.
 
 use jam_engine::error::api_error::ApiError;
-use jam_features::library::changes::operation;
+use jam_features::changes::operation;
 use jam_features::library::queueing::parse_id;
 use jam_people::{Requester, names};
 use jam_proto::command::Rejection;

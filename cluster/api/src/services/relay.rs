@@ -13,7 +13,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_engine::net::prefix::RemoteAddress;
 use jam_engine::net::send_budget::Lines;
-use jam_features::library::changes::{Changes, viewer};
+use jam_features::changes::{Changes, viewer};
 use jam_features::library::sources::{Sound, Sources};
 use jam_people::Requester;
 use jam_proto::command::Rejection;

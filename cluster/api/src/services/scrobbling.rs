@@ -13,8 +13,8 @@ mod sender;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_features::library::changes::operation;
-use jam_features::library::fetching::{expect_may_fetch, refusal};
+use jam_features::changes::operation;
+use jam_features::fetching::{expect_may_fetch, refusal};
 use jam_fetch::address;
 use jam_people::Requester;
 use jam_proto::answer::Id;

@@ -9,7 +9,7 @@ use http::{Extensions, HeaderMap, StatusCode, Uri, header};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_engine::task::on_runtime::in_own_task;
-use jam_features::library::changes::{Changes, browsing_viewer, viewer};
+use jam_features::changes::{Changes, browsing_viewer, viewer};
 use jam_features::library::sources::{Sources, folder_change, summarize};
 use jam_people::Requester;
 use jam_proto::answer::Count;

@@ -1,7 +1,7 @@
 //! What apps store about a person: stars, ratings, plays, the saved queue and bookmarks.
 
-use jam_features::library::changes::operation;
-use jam_features::listening::offline;
+use jam_features::changes::operation;
+use jam_features::downloads;
 use jam_proto::command::Rejection;
 use jam_proto::ids::device_label;
 use jam_proto::library::{ItemId, Selection};
@@ -61,7 +61,7 @@ pub(super) async fn scrobble(call: &Call) -> Reply {
     // Without a submission, the song has only begun.
     if call.parameters.flag("submission")? != Some(false) {
         let caller = call.caller()?;
-        offline::scrobble(call.changes(), caller, &person, plays).await?;
+        downloads::scrobble(call.changes(), caller, &person, plays).await?;
     } else if let Some(id) = person.id()
         && let Some(item) = plays.last().and_then(|play| ItemId::parse(&play.id))
         && let Some(listen) = view.state.scrobbling().listen_of(view.state.core(), item)

@@ -24,8 +24,8 @@ use jam_songs::blobs::{Blobs, Purpose, Space};
 use tokio::time::{Instant, sleep};
 
 use self::defer::DeferCopies;
-use super::changes::operation;
 use super::queueing::{Queueing, is_temporary};
+use crate::changes::operation;
 
 const GIB: u64 = 1 << 30;
 const POLL_INTERVAL: Duration = Duration::from_secs(3);

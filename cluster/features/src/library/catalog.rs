@@ -30,9 +30,9 @@ pub use self::artists::{IGNORED_ARTICLES, main_artists, sort_key};
 pub use self::groups::{changes_lists, group_row, is_listed};
 pub use self::lists::{Lists, Query, SmartLists, check_rules};
 use self::search::{Asker, Searcher};
-use super::changes::{Changes, browsing_viewer};
 use super::rows;
 use crate::JsonCall;
+use crate::changes::{Changes, browsing_viewer};
 
 const ROWS_DEFAULT: usize = 50;
 const ROWS_MAX: usize = 500;
@@ -232,7 +232,7 @@ fn expect_few_words(words: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
-pub(super) fn page(offset: u32, limit: u32) -> Range<usize> {
+pub(crate) fn page(offset: u32, limit: u32) -> Range<usize> {
     let limit = if limit == 0 { ROWS_DEFAULT } else { ROWS_MAX.min(limit as usize) };
     offset as usize..limit.saturating_add(offset as usize)
 }

@@ -177,7 +177,7 @@ fn completed(mut song: ItemDetails, folder: &Path, path: &Path) -> ItemDetails {
 }
 
 /// Never 0. The log stores these, so the function must not change.
-pub(super) fn hash(parts: &[&[u8]]) -> u64 {
+pub(crate) fn hash(parts: &[&[u8]]) -> u64 {
     let mut hasher = blake3::Hasher::new();
     for part in parts {
         hasher.update(&(part.len() as u32).to_le_bytes()).update(part);

@@ -22,7 +22,7 @@ const CACHED_SONGS_MIN: usize = 200;
 #[derive(Default)]
 pub struct Members {
     cache: Mutex<Cache>,
-    pub(super) lists: Arc<Lists>,
+    pub(crate) lists: Arc<Lists>,
 }
 
 #[derive(Default)]
@@ -131,7 +131,7 @@ impl Cache {
 }
 
 /// 0 unless the list is a playlist that its author can still read, or is filtered by their likes or ratings.
-pub(super) fn playlist_revision(state: &Shard, room: &RoomCode, list: &List) -> u64 {
+pub(crate) fn playlist_revision(state: &Shard, room: &RoomCode, list: &List) -> u64 {
     let own = filtering_user(list).map_or(0, |user| state.playlists().revision_for(&user));
     let revision = |playlist: &Playlist| match playlist.rules {
         // This covers the playlist, and the likes and ratings that its rules may use.

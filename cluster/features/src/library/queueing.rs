@@ -27,16 +27,16 @@ use jam_proto::wire::log::v1::{CursorPlan, QueueItem};
 use jam_proto::wire::v1::{QueueReply, QueueRequest};
 use tokio::time::Instant;
 
-pub(super) use self::reply::describe;
+pub(crate) use self::reply::describe;
 use self::reply::describe_rows;
 use self::reservations::Adder;
 pub use self::reservations::Reservations;
 pub use self::waiting::Waits;
-pub(super) use self::waiting::{Wait, is_temporary};
-use super::changes::{Changes, operation, viewer};
+pub(crate) use self::waiting::{Wait, is_temporary};
 use super::members::Members;
 use super::rows;
 use super::sources::Sources;
+use crate::changes::{Changes, operation, viewer};
 
 /// So many damaged files at the start of a selection are passed over before the request is refused.
 const ATTEMPTS_MAX: usize = 8;
@@ -177,7 +177,7 @@ impl Queueing {
 
     /// Proposes an operation that queues `item`, which had a copy a moment ago. An entry ahead of it in the log may defer or
     /// evict that copy, or find its file changed. The song is then copied again.
-    pub(super) async fn propose(&self, op: Op, item: ItemId) -> Result<Answer, ApiError> {
+    pub(crate) async fn propose(&self, op: Op, item: ItemId) -> Result<Answer, ApiError> {
         for _ in 0..PROPOSALS_MAX {
             match self.changes.propose(op.clone()).await {
                 Err(error) if error.code() == ErrorCode::NotCopied => {}
@@ -190,7 +190,7 @@ impl Queueing {
 }
 
 /// The error of a copy, for a request that has queued nothing. Its outcome is known, whatever became of the copy.
-pub(super) fn not_queued(error: ApiError) -> ApiError {
+pub(crate) fn not_queued(error: ApiError) -> ApiError {
     match error {
         ApiError::Unknown => still_copying(),
         error => error,
@@ -324,7 +324,7 @@ fn not_in(
 }
 
 /// The title of a room's list or radio.
-pub(super) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<String> {
+pub(crate) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<String> {
     match state.library().radio().room(room).and_then(|radio| radio.station.as_ref()) {
         Some(station) => Some(format!("{} radio", station.title)),
         None => Some(rows::list_title(
@@ -341,13 +341,13 @@ pub fn parse_id(id: &str) -> Result<Selection, Rejection> {
 }
 
 /// A retry shuffles the same way, and so finds the copy that the first attempt began.
-pub(super) fn seed(request: &str) -> u64 {
+pub(crate) fn seed(request: &str) -> u64 {
     let mut seed = [0; 8];
     blake3::Hasher::new().update(request.as_bytes()).finalize_xof().fill(&mut seed);
     u64::from_le_bytes(seed).max(1)
 }
 
-pub(super) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member: &Item) -> String {
+pub(crate) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member: &Item) -> String {
     let group = match selection {
         Selection::Group(group) => state.library().resolve(group),
         Selection::Playlist(id) => {
@@ -375,7 +375,7 @@ pub(super) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member
         .map_or(details.artist, |credit| credit.name)
 }
 
-pub(super) fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejection> {
+pub(crate) fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejection> {
     explain_unplayable(state, item, "this song")
 }
 

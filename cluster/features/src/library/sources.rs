@@ -55,10 +55,10 @@ pub use self::folder::MusicFolder;
 pub use self::lyrics::to_wire as lyrics_to_wire;
 pub use self::monitor::MarkSourcesOffline;
 pub use self::relay::Sound;
-pub(super) use self::stamp::has_size_and_times;
+pub(crate) use self::stamp::has_size_and_times;
 pub use self::status::summarize;
-use super::changes::Changes;
 use super::details::albums::Regrouper;
+use crate::changes::Changes;
 
 /// The sources of all nodes, as one node reaches them.
 pub struct Sources {

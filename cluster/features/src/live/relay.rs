@@ -27,7 +27,7 @@ use tokio::time::{Instant, sleep};
 
 use self::buffer::{Buffer, POLL_HOLD};
 pub use self::buffer::{Fetched, Kept, Signs};
-use crate::library::changes::{Changes, operation};
+use crate::changes::{Changes, operation};
 
 /// Chunks are kept for this long after they were due, as preroll and for outputs whose clock is behind.
 const KEPT_PAST: Flicks = Flicks::from_secs(3);

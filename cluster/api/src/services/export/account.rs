@@ -1,6 +1,6 @@
 //! The first part of an export: all that needs no paging. Its records look like those that `jam --json` lists.
 
-use jam_features::library::playlists::social;
+use jam_features::playlists::social;
 use jam_people::Requester;
 use jam_proto::author::User;
 use jam_proto::people::Purpose;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use jam_features::library::changes::Changes;
+use jam_features::changes::Changes;
 use jam_fetch::Fetcher;
 use jam_proto::author::Author;
 use jam_proto::ids::PersonId;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
-use jam_features::library::changes::operation;
+use jam_features::changes::operation;
 use jam_proto::plays::scrobbling::Scrobbler;
 use jam_proto::wire::log::v1::scrobble_outcome::Kind as Outcome;
 use jam_proto::wire::log::v1::scrobbling_change::Kind;

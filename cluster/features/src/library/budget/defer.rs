@@ -14,7 +14,7 @@ use jam_proto::wire::log::v1::SetDeferred;
 use jam_proto::wire::log::v1::library_change::Kind;
 use jam_songs::blobs::{Blobs, Inventory, Neighbour};
 
-use crate::library::changes::operation;
+use crate::changes::operation;
 use crate::library::queueing::Queueing;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

@@ -21,7 +21,7 @@ use tonic::{Request, Response, Status};
 use super::lists::{Query, SmartLists};
 use super::search::Asker;
 use super::{CatalogService, invalid, page};
-use crate::library::changes::{browsing_viewer, viewer};
+use crate::changes::{browsing_viewer, viewer};
 use crate::library::{encodings, rows};
 
 const TOP_SONGS_MAX: usize = 10;

@@ -29,7 +29,7 @@ use self::song::Song;
 use self::survey::Survey;
 use super::album_credit::AlbumCredit;
 use super::hash;
-use crate::library::changes::{Changes, operation};
+use crate::changes::{Changes, operation};
 
 const BATCH_BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
 /// Bounds the comparisons among thousands of songs or folders with the same tags.

@@ -12,7 +12,7 @@ use jam_proto::wire::v1::{Preparation, PrepareReply, PrepareRequest, QueueReply}
 
 use super::Queueing;
 use super::reservations::Adder;
-use crate::library::changes::{operation, viewer};
+use crate::changes::{operation, viewer};
 
 impl Queueing {
     pub async fn prepare(

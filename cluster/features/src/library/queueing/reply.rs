@@ -26,7 +26,7 @@ pub(super) fn describe_rows(
 }
 
 /// The song of a new entry, unless that has left the room again.
-pub(in crate::library) fn describe(
+pub(crate) fn describe(
     state: &Shard,
     viewer: &Viewer,
     room: &RoomCode,

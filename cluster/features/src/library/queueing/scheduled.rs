@@ -15,7 +15,7 @@ use super::{Queueing, Start, parse_id};
 
 impl Queueing {
     /// What the list of a time is called. Fails if `by` could not start it now.
-    pub(in crate::library) async fn scheduled_title(
+    pub(crate) async fn scheduled_title(
         &self,
         code: &RoomCode,
         by: &Author,
@@ -28,7 +28,7 @@ impl Queueing {
 
     /// Copies the first song, and commits the operation that `op` makes of the list's start. `seed` decides a shuffle.
     /// A `mix` takes the place of the time's list.
-    pub(in crate::library) async fn start_scheduled(
+    pub(crate) async fn start_scheduled(
         &self,
         code: &RoomCode,
         by: &Author,

@@ -37,7 +37,7 @@ struct History {
 }
 
 /// One sending of a request.
-pub(in crate::library) struct Wait<'a> {
+pub(crate) struct Wait<'a> {
     waits: &'a Waits,
     sources: &'a Arc<Sources>,
     /// `None`: it does not ask for progress.
@@ -49,7 +49,7 @@ pub(in crate::library) struct Wait<'a> {
 }
 
 impl Waits {
-    pub(in crate::library) fn resume<'a>(
+    pub(crate) fn resume<'a>(
         &'a self,
         sources: &'a Arc<Sources>,
         caller: &Caller,
@@ -129,7 +129,7 @@ impl Wait<'_> {
 }
 
 /// Whether a copy failed for a reason other than its file.
-pub(in crate::library) fn is_temporary(error: &ApiError) -> bool {
+pub(crate) fn is_temporary(error: &ApiError) -> bool {
     error.kind() != ErrorKind::Refused
         || matches!(
             error.code(),

@@ -14,7 +14,7 @@ use jam_proto::wire::log::v1::{
 use prost::Message;
 use tokio::time::Instant;
 
-use crate::library::changes::{Changes, operation};
+use crate::changes::{Changes, operation};
 use crate::library::details::albums;
 
 const BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;

@@ -20,7 +20,7 @@ use super::batch::folder_change;
 use super::folder::Folder;
 use super::overlap::{Overlap, measure, predecessor};
 use super::root::Lane;
-use crate::library::changes::operation;
+use crate::changes::operation;
 
 /// A mirror may lag a little.
 const SAME_PERCENT: usize = 90;

@@ -34,7 +34,7 @@ use super::peers::answer;
 use super::prepare::{Failure, Prepared, prepare};
 use super::root::{Lane, not_responding};
 use super::{Sources, lock, stamp, walk};
-use crate::library::changes::operation;
+use crate::changes::operation;
 use crate::library::details::path_of;
 
 /// A caller waits this long. The copy goes on, and the next call joins it.

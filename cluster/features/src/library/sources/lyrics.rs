@@ -28,7 +28,7 @@ use super::folder::Folder;
 use super::peers::answer;
 use super::root::{Lane, Root, not_responding};
 use super::{Sources, stamp};
-use crate::library::changes::operation;
+use crate::changes::operation;
 use crate::library::encodings;
 
 /// A disk that spins up answers within this.

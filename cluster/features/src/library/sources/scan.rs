@@ -35,7 +35,7 @@ use super::notifications::Scope;
 use super::root::{Lane, Root, not_responding};
 use super::walk::{Changed, KnownFiles, Layout, Walk};
 use super::writing::{QUIET_LONG, QUIET_SHORT, Writers};
-use crate::library::changes::Changes;
+use crate::changes::Changes;
 
 /// Steps start small, so that the first songs appear at once, and grow to spread the cost of a thread and a commit.
 const STEP_MIN: usize = 8;

@@ -12,7 +12,7 @@ use jam_proto::wire::v1::{ChunkList, FetchChunksRequest, PushChunksRequest};
 use tokio::time::{sleep, timeout};
 
 use super::buffer::{Buffer, POLL_HOLD};
-use crate::library::changes::Changes;
+use crate::changes::Changes;
 
 /// Enough to connect to another continent. A later chunk is of little use.
 const CALL_TIMEOUT: Duration = Duration::from_secs(1);

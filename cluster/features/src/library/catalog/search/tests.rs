@@ -5,7 +5,7 @@ use log::library_change::Kind as Change;
 use log::log_entry::Op;
 
 use super::*;
-use crate::library::changes::operation;
+use crate::changes::operation;
 
 const FOLK: Group = Group { kind: GroupKind::Genre, key: 7 };
 

@@ -16,7 +16,7 @@ use jam_proto::wire::log::v1::{Grouping, ItemDetails, RegroupedItem};
 
 use super::parts::divided;
 use super::{commit, rewrite};
-use crate::library::changes::Changes;
+use crate::changes::Changes;
 use crate::library::details::{hash, spoken};
 
 /// `jam podcast add` leaves so many numbers for the parts of one file.

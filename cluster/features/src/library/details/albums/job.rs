@@ -12,7 +12,7 @@ use jam_proto::wire::log::v1::{Grouping, ItemDetails};
 use jam_songs::blobs::Blobs;
 
 use super::{Regrouper, books, commit, for_log, rewrite};
-use crate::library::changes::Changes;
+use crate::changes::Changes;
 use crate::library::details;
 
 const INTERVAL: Duration = Duration::from_secs(2);

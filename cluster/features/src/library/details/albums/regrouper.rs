@@ -17,7 +17,7 @@ use tokio::sync::{Mutex, MutexGuard, OnceCell};
 
 use super::correct;
 use super::survey::{self, Survey};
-use crate::library::changes::Changes;
+use crate::changes::Changes;
 use crate::library::details::hash;
 
 const MARKER_FILE: &str = "regrouped";

@@ -3,7 +3,7 @@
 use jam_proto::library::{Library, SourceId};
 use jam_subsonic::client::{Client, Error};
 
-use crate::library::changes::Changes;
+use crate::changes::Changes;
 
 pub(super) const PROBLEM: &str = "the Subsonic server lists its songs but can't read their files; check that its music disk is mounted";
 /// With a tenth of all files bad, one check in 100,000 sees an outage, and the next one ends it.

@@ -13,7 +13,7 @@ use jam_proto::wire::log::v1::playlist_change::Kind;
 use jam_proto::wire::log::v1::{MirrorPlaylist, PlaylistChange, PlaylistSettings};
 use jam_subsonic::client::{self, Client, Error};
 
-use crate::library::changes::Changes;
+use crate::changes::Changes;
 use crate::library::details::hash;
 
 /// Returns a problem, or an empty text. A playlist that can't be read stays as it was, and does not hold up the others.

@@ -17,7 +17,7 @@ use prost::Message;
 use tokio::time::{sleep, timeout};
 
 use super::{entry, playlists};
-use crate::library::changes::Changes;
+use crate::changes::Changes;
 use crate::library::details::albums::{self, Regrouper};
 use crate::library::sources::batch::Batch;
 use crate::library::sources::folder::{Folder, Unindexed};

@@ -5,7 +5,7 @@ use std::mem::take;
 use jam_proto::library::SourceId;
 
 use super::merges::MergeSearch;
-use crate::library::changes::Changes;
+use crate::changes::Changes;
 use crate::library::sources::walk::KnownFiles;
 
 #[derive(Default)]

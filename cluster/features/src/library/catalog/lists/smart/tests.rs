@@ -13,7 +13,7 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use super::{DAY_SECS, LISTING_LAG_SECS, Lists, Moment, Results, check_rules, selected};
-use crate::library::changes::operation;
+use crate::changes::operation;
 
 const LIST: PlaylistId = PlaylistId(7);
 /// Noon of 10 January 2024.

@@ -1,0 +1,128 @@
+//! How a node reads the replicated state for a caller, and commits changes that need no session.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::group::forward::Forwarder;
+use jam_engine::group::shard::Group;
+use jam_engine::time::clock::NodeClock;
+use jam_people::{Directory, Requester};
+use jam_proto::ids::{RoomCode, check_text};
+use jam_proto::level::{self, FeatureLevel};
+use jam_proto::library::Viewer;
+use jam_proto::people::Actor;
+use jam_proto::shard::{Answer, Outcome, Shard};
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{Caller, LibraryChange, LogEntry};
+use jam_world::World;
+
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// A read waits so long for the leader, and then answers from what this node has.
+const READ_TIMEOUT: Duration = Duration::from_millis(500);
+const REQUEST_BYTES_MAX: usize = 64;
+
+/// The replicated state, as the services of features use it. Cheap to clone.
+#[derive(Clone)]
+pub struct Changes {
+    pub world: World,
+    pub group: Group,
+    pub forwarder: Forwarder,
+    pub clock: Arc<NodeClock>,
+    pub people: Arc<Directory>,
+}
+
+impl Changes {
+    /// The state with all acknowledged changes, or without a quorum what this node has.
+    pub async fn read(&self) -> Shard {
+        if self.group.contact().is_live()
+            && let Err(error) = self.forwarder.catch_up(READ_TIMEOUT).await
+        {
+            tracing::debug!(%error, "answering from this node's own state");
+        }
+        self.group.read(Shard::clone)
+    }
+
+    /// The state with all acknowledged changes, for a request that goes on to change it.
+    pub async fn current(&self) -> Result<Shard, ApiError> {
+        self.people.catch_up().await?;
+        self.group.settled_level().await;
+        let state = self.group.read(Shard::clone);
+        let (needed, in_force) = (FeatureLevel::LIBRARY, state.level());
+        if in_force < needed {
+            return Err(ApiError::LevelNeeded { command: "library", needed, in_force });
+        }
+        Ok(state)
+    }
+
+    /// Runs a computation that may look at every item, off the threads that serve clients.
+    pub async fn compute<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, ApiError> {
+        self.world.blocking(work).await.map_err(|error| ApiError::Unavailable(error.to_string()))
+    }
+
+    /// Who asks for a change, which counts against their rate limit. `user` is the name of somebody without a login. `request` may be
+    /// empty if the change can be repeated safely.
+    pub fn caller(&self, who: &Requester, user: &str, request: &str) -> Result<Caller, ApiError> {
+        self.people.limits.library.take(who.person())?;
+        let mut caller = match who.actor() {
+            Actor::Device(device) => Caller { device: device.to_wire(), ..Caller::default() },
+            _ => {
+                let operates = self.group.read(|state| who.operates(state));
+                Caller { user: user.to_owned(), operates, ..Caller::default() }
+            }
+        };
+        if !request.is_empty() {
+            check_text("a request id", REQUEST_BYTES_MAX, request)?;
+            let sent = [&caller.device[..], caller.user.as_bytes(), request.as_bytes()].join(&0);
+            caller.request = blake3::hash(&sent).as_bytes()[..16].to_vec();
+        }
+        Ok(caller)
+    }
+
+    /// What the log would answer to an operation, if it came right after `state`.
+    pub fn try_out(&self, mut state: Shard, op: Op) -> Result<Answer, ApiError> {
+        let (now, level) = (self.clock.now().0, level::needed(&op).0);
+        let entry = LogEntry { proposed_stamp: now, proposed_effective: now, level, op: Some(op) };
+        answer(&state.apply(state.epoch().term, &entry).outcome)
+    }
+
+    /// Commits a client's operation. One that would be refused is not proposed, so it writes nothing.
+    pub async fn commit(&self, op: Op) -> Result<Answer, ApiError> {
+        let (this, state, tried) = (self.clone(), self.current().await?, op.clone());
+        self.compute(move || this.try_out(state, tried)).await??;
+        self.propose(op).await
+    }
+
+    /// Commits an operation without trying it first, and returns when this node has applied it.
+    pub async fn propose(&self, op: Op) -> Result<Answer, ApiError> {
+        let answer = answer(&self.forwarder.propose(op, COMMIT_TIMEOUT).await?)?;
+        // It was applied, so no error may say that it was not.
+        self.people.catch_up().await.map_err(|_| ApiError::Unknown)?;
+        Ok(answer)
+    }
+}
+
+/// A change of the library as an operation. A node's own has no caller.
+pub fn operation(caller: Option<Caller>, kind: Kind) -> Op {
+    Op::Library(Box::new(LibraryChange { caller, kind: Some(kind) }))
+}
+
+/// What a caller may see. `room` is that of the request, and may be empty.
+pub fn viewer(state: &Shard, who: &Requester, room: &str) -> Result<Viewer, ApiError> {
+    let room = (!room.is_empty()).then(|| RoomCode::parse(room)).transpose()?;
+    Ok(state.viewer(who.person(), who.operates(state), room.as_ref()))
+}
+
+/// As [`viewer`], for a caller who only looks: see [`Shard::browsing_viewer`].
+pub fn browsing_viewer(state: &Shard, who: &Requester, room: &str) -> Result<Viewer, ApiError> {
+    let room = (!room.is_empty()).then(|| RoomCode::parse(room)).transpose()?;
+    Ok(state.browsing_viewer(who.person(), who.operates(state), room.as_ref()))
+}
+
+fn answer(outcome: &Outcome) -> Result<Answer, ApiError> {
+    Ok(Answer::from_outcome(outcome).ok_or_else(|| ApiError::strange(outcome))??)
+}

@@ -1,0 +1,229 @@
+//! The `Offline` service: what a download holds, its lease, and the plays that come back.
+
+use std::sync::Arc;
+
+use jam_engine::error::api_error::ApiError;
+use jam_people::Requester;
+use jam_proto::answer::Count;
+use jam_proto::author::Author;
+use jam_proto::command::Rejection;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::{TrackId, check_text};
+use jam_proto::library::{Group, GroupKind, Item, ItemState, Selection, Viewer};
+use jam_proto::people::Denial;
+use jam_proto::playlists::{LIKES, Playlist, User};
+use jam_proto::plays::BATCH_SPANS_MAX;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::plays_change::Kind;
+use jam_proto::wire::log::v1::{Caller, ItemDetails, ReportPlays};
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::offline_server::Offline;
+use tonic::{Request, Response, Status};
+
+use crate::changes::{Changes, viewer};
+use crate::library::catalog::SmartLists;
+use crate::library::rows;
+use crate::plays::{author, operation};
+
+const PAGE_SONGS: usize = 500;
+const TEXT_BYTES_MAX: usize = 64;
+
+type Reply<T> = Result<Response<T>, Status>;
+/// A title and its songs.
+type Contents<'a> = (String, Vec<&'a Arc<Item>>);
+
+pub struct OfflineService {
+    pub changes: Changes,
+    pub smart: SmartLists,
+}
+
+#[tonic::async_trait]
+impl Offline for OfflineService {
+    async fn list(&self, request: Request<wire::DownloadRequest>) -> Reply<wire::DownloadPage> {
+        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        // A device deletes what the answer lacks, so it never comes from a node that is behind.
+        let state = self.changes.current().await?;
+        expect_member(&who)?;
+        let (user, viewer) = (User::of(&author(&who, &asked.user)?), viewer(&state, &who, "")?);
+        let smart = self.smart.clone();
+        let page = move || match Selection::parse(&asked.id) {
+            Some(Selection::Track(id)) => Ok(track_page(&state, &viewer, &who, id, asked.offset)?),
+            _ => page(&smart, &state, &viewer, &user, &asked),
+        };
+        Ok(Response::new(self.changes.compute(page).await??))
+    }
+
+    async fn record(&self, request: Request<wire::PlayBatch>) -> Reply<wire::PlayBatchReply> {
+        let who = Requester::of(request.extensions());
+        let wire::PlayBatch { sender, number, plays, user } = request.into_inner();
+        expect_member(&who)?;
+        check_text("a sender", TEXT_BYTES_MAX, &sender).map_err(ApiError::from)?;
+        if number == 0 {
+            return Err(ApiError::Invalid("number the batches from 1".into()).into());
+        }
+        let (person, caller) = (author(&who, &user)?, self.changes.caller(&who, &user, "")?);
+        let report =
+            ReportPlays { sender: short_hash(sender.as_bytes()), number, plays, now_unix: 0 };
+        let recorded = commit(&self.changes, caller, &person, report).await?;
+        Ok(Response::new(wire::PlayBatchReply { recorded }))
+    }
+
+    async fn lease(&self, request: Request<wire::LeaseRequest>) -> Reply<wire::LeaseReply> {
+        let who = Requester::of(request.extensions());
+        if let Some(secs) = request.into_inner().set_secs {
+            let caller = self.changes.caller(&who, "", "")?;
+            self.changes.commit(operation(Some(caller), Kind::SetLease(secs))).await?;
+        }
+        let lease_secs = self.changes.current().await?.plays().lease_secs();
+        expect_member(&who)?;
+        Ok(Response::new(wire::LeaseReply { lease_secs }))
+    }
+}
+
+/// Records the plays that an app reports. Each counts once for a person and a song within the song's length.
+pub async fn scrobble(
+    changes: &Changes,
+    caller: Caller,
+    person: &Author,
+    plays: Vec<wire::ReportedPlay>,
+) -> Result<(), ApiError> {
+    for plays in plays.chunks(BATCH_SPANS_MAX) {
+        let report = ReportPlays { plays: plays.to_vec(), ..ReportPlays::default() };
+        commit(changes, caller.clone(), person, report).await?;
+    }
+    Ok(())
+}
+
+async fn commit(
+    changes: &Changes,
+    caller: Caller,
+    person: &Author,
+    mut report: ReportPlays,
+) -> Result<u32, ApiError> {
+    // With the history off, not even the log may hold it.
+    if !changes.current().await?.plays().privacy(person).history {
+        return Ok(0);
+    }
+    report.plays.retain(|play| play.id.len() <= TEXT_BYTES_MAX);
+    report.now_unix = changes.people.now_unix();
+    Ok(changes.commit(operation(Some(caller), Kind::Report(report))).await?.decode::<Count>().0)
+}
+
+/// Refuses a guest, and a device that was logged out.
+fn expect_member(who: &Requester) -> Result<(), ApiError> {
+    if who.is_guest()? { Err(Denial::NeedsAccount.into()) } else { Ok(()) }
+}
+
+fn page(
+    smart: &SmartLists,
+    state: &Shard,
+    viewer: &Viewer,
+    user: &User,
+    asked: &wire::DownloadRequest,
+) -> Result<wire::DownloadPage, ApiError> {
+    check_text("an id", TEXT_BYTES_MAX, &asked.id)?;
+    let (title, items) = contents(smart, state, viewer, user, &asked.id)?;
+    let ids: Vec<u8> = items.iter().flat_map(|item| item.id.0.to_le_bytes()).collect();
+    let songs = items.iter().skip(asked.offset as usize).take(PAGE_SONGS).map(|item| {
+        wire::DownloadSong { song: Some(rows::song(state, item)), version: version(item) }
+    });
+    let revision = format!("{:016x}", short_hash(&ids));
+    Ok(wire::DownloadPage { title, songs: songs.collect(), total: items.len() as u32, revision })
+}
+
+/// A song by the hash of its file, as a search names an upload that is not in the library.
+fn track_page(
+    state: &Shard,
+    viewer: &Viewer,
+    who: &Requester,
+    id: TrackId,
+    offset: u32,
+) -> Result<wire::DownloadPage, Rejection> {
+    let items = || state.library().items_of(id);
+    // Hearing a restricted song of the library in a room gives no right to download it.
+    let is_upload = items().all(|item| item.is_hidden && item.source.is_none());
+    let upload = state.track(&id).filter(|_| is_upload && who.may_hear(id));
+    let (song, version) = match (items().find(|item| state.may_use(viewer, item)), upload) {
+        (Some(item), _) => (rows::song(state, item), version(item)),
+        (None, Some(track)) => (rows::track(id, track), id.to_string()),
+        (None, None) => return Err(Rejection::item_unknown(&"such song")),
+    };
+    let (title, revision) = (song.title.clone(), song.id.clone());
+    let songs =
+        Vec::from_iter((offset == 0).then_some(wire::DownloadSong { song: Some(song), version }));
+    Ok(wire::DownloadPage { title, songs, total: 1, revision })
+}
+
+fn contents<'a>(
+    smart: &SmartLists,
+    state: &'a Shard,
+    viewer: &Viewer,
+    user: &User,
+    id: &str,
+) -> Result<Contents<'a>, Rejection> {
+    match Selection::parse(id) {
+        None if id == LIKES => Ok(match state.playlists().likes_of(user) {
+            Some(list) => listed(state, viewer, list),
+            None => ("Liked songs".to_owned(), Vec::new()),
+        }),
+        Some(Selection::Playlist(id)) => {
+            let list = smart.filled(
+                state,
+                viewer,
+                state.playlists().playlist_for(state.view(), user, id)?,
+            );
+            Ok(listed(state, viewer, &list))
+        }
+        Some(Selection::Song(id)) => {
+            state.item_for(viewer, id).map(|item| (item.details().title, vec![item]))
+        }
+        Some(Selection::Group(group)) => {
+            let present = state.members_to_play(viewer, Selection::Group(group), false);
+            let mut items: Vec<_> = present.into_iter().map(|member| member.item).collect();
+            let seen = state.library().items_in(group).filter(|item| viewer.sees(item));
+            items.extend(seen.filter(|item| state.state_of(item) == ItemState::Missing));
+            let first = items.first().ok_or_else(|| {
+                let reason = state.restriction_in(viewer, Selection::Group(group));
+                reason.unwrap_or_else(|| Rejection::item_unknown(&id))
+            })?;
+            Ok((title_of(state.library().resolve(group), first.details()), items))
+        }
+        Some(Selection::Mix(_)) => Err(Rejection::other(
+            ErrorCode::ItemUnknown,
+            format!(
+                "a mix expires; copy it with `jam playlist create NAME {id}`, and download that"
+            ),
+        )),
+        _ => Err(Rejection::item_unknown(&id)),
+    }
+}
+
+fn listed<'a>(state: &'a Shard, viewer: &Viewer, list: &Playlist) -> Contents<'a> {
+    let items = list.entries.iter().filter_map(|entry| state.item_for(viewer, entry.item).ok());
+    (list.name.clone(), items.collect())
+}
+
+fn title_of(group: Group, song: ItemDetails) -> String {
+    let credits = match group.kind {
+        GroupKind::Album => return song.album,
+        GroupKind::Artist => [song.artists, song.album_artists].concat(),
+        GroupKind::Genre => song.genres,
+    };
+    let credit = credits.into_iter().find(|credit| credit.key == group.key);
+    credit.map(|credit| credit.name).unwrap_or_default()
+}
+
+fn version(item: &Item) -> String {
+    match item.details().file {
+        Some(file) => {
+            let sound = file.fingerprint ^ item.edition();
+            format!("{sound:016x}-{}-{}", file.cue_start, file.cue_end)
+        }
+        None => item.track.map(|track| track.to_string()).unwrap_or_default(),
+    }
+}
+
+fn short_hash(bytes: &[u8]) -> u64 {
+    let hash = blake3::hash(bytes);
+    u64::from_le_bytes(std::array::from_fn(|index| hash.as_bytes()[index]))
+}

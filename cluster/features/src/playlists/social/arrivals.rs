@@ -1,0 +1,95 @@
+//! New songs of followed artists. Each day makes one inbox item, however many songs it brought.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jam_proto::library::{Group, GroupKind, Item, ItemId};
+use jam_proto::playlists::{INBOX_SECS, Mark};
+use jam_proto::wire::log::v1::{ItemDetails, StoredInbox};
+use jam_proto::wire::v1::{InboxItem, Link};
+
+use crate::library::catalog::{group_row, is_listed};
+use crate::library::rows;
+use crate::playlists::reader::Reader;
+
+const DAY_SECS: i64 = 24 * 3600;
+const ROWS_MAX: usize = 24;
+const ARTISTS_MAX: usize = 3;
+
+struct Arrival<'a> {
+    item: &'a Item,
+    album: Option<Group>,
+    artist: Link,
+}
+
+pub(super) fn items(reader: &Reader, inbox: &StoredInbox, now_unix: i64) -> Vec<InboxItem> {
+    let mut days = BTreeMap::<i64, BTreeMap<ItemId, Arrival<'_>>>::new();
+    for (mark, marked) in reader.state.playlists().marks_of(&reader.user) {
+        if let Mark::Group(artist @ Group { kind: GroupKind::Artist, .. }) = mark {
+            for new in new_songs(reader, *artist, marked.added_unix.max(now_unix - INBOX_SECS)) {
+                days.entry(new.item.added_unix / DAY_SECS).or_default().insert(new.item.id, new);
+            }
+        }
+    }
+    let items = days.into_iter().filter_map(|(day, songs)| {
+        let id = format!("arrivals-{day}");
+        let dismissed = inbox.dismissed_up_to(&id);
+        let left = songs.into_values().rev().filter(|it| u64::from(it.item.id.0) > dismissed);
+        let item = summary(reader, &left.collect::<Vec<_>>())?;
+        Some(InboxItem { id, unread: item.serial > u64::from(inbox.read_item), ..item })
+    });
+    items.collect()
+}
+
+/// A rescan or a move keeps an item's date. A second file of a known song is a new item, so songs are also compared by their tags.
+fn new_songs(reader: &Reader, artist: Group, after_unix: i64) -> Vec<Arrival<'_>> {
+    let (library, mut found) = (reader.state.library(), Vec::new());
+    let artist = library.resolve(artist);
+    let is_recent =
+        |item: &Item| item.added_unix > after_unix && reader.viewer.sees(item) && is_listed(item);
+    if !library.items_in(artist).any(|item| is_recent(item)) {
+        return found;
+    }
+    let mut known = BTreeSet::new();
+    for item in library.items_in(artist) {
+        if !reader.viewer.sees(item) && !library.source_of(item).is_some_and(|it| it.is_forgotten) {
+            continue;
+        }
+        let details = item.details();
+        let tags = (details.album.to_lowercase(), details.title.to_lowercase(), details.number);
+        if known.insert(tags) && is_recent(item) {
+            let artist = credited(&details, artist);
+            found.push(Arrival { item, album: details.album_group(), artist });
+        }
+    }
+    found
+}
+
+fn credited(details: &ItemDetails, artist: Group) -> Link {
+    let credit =
+        details.artists.iter().chain(&details.album_artists).find(|it| it.key == artist.key);
+    Link { id: artist.to_string(), name: credit.map(|it| it.name.clone()).unwrap_or_default() }
+}
+
+/// `songs` has the newest first.
+fn summary(reader: &Reader, songs: &[Arrival<'_>]) -> Option<InboxItem> {
+    let newest = songs.first()?.item;
+    let (mut albums, mut artists) = (BTreeSet::new(), BTreeSet::new());
+    let releases: Vec<_> =
+        songs.iter().filter(|it| it.album.is_none_or(|album| albums.insert(album))).collect();
+    let from: Vec<_> = songs.iter().filter(|it| artists.insert(it.artist.id.clone())).collect();
+    let shown = releases.iter().take(ROWS_MAX).filter_map(|it| match it.album {
+        Some(album) => group_row(&reader.state, &reader.viewer, album),
+        None => Some(rows::song(&reader.state, it.item)),
+    });
+    Some(InboxItem {
+        kind: "arrivals".to_owned(),
+        serial: newest.id.0.into(),
+        at_unix: newest.added_unix,
+        from: from.iter().take(ARTISTS_MAX).map(|it| it.artist.clone()).collect(),
+        from_total: from.len() as u32,
+        rows: shown.collect(),
+        rows_total: releases.len() as u32,
+        added: songs.len() as u32,
+        ..InboxItem::default()
+    })
+}

@@ -1,0 +1,180 @@
+//! The `Podcasts` service. Clients fetch feeds and upload episodes; nothing here knows a URL.
+
+mod listing;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_people::Requester;
+use jam_proto::answer::Count;
+use jam_proto::command::Rejection;
+use jam_proto::ids::TrackId;
+use jam_proto::library::Selection;
+use jam_proto::people::Denial;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1 as log;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::podcasts_server::Podcasts;
+use jam_songs::blobs::Blobs;
+use tonic::{Request, Response, Status};
+
+use self::listing::Reader;
+use crate::changes::{Changes, operation, viewer};
+use crate::library::details::albums::books;
+use crate::library::details::{self, spoken};
+use crate::library::queueing::parse_id;
+use crate::plays::author;
+
+const RESUME_INTERVAL: Duration = Duration::from_millis(250);
+
+type Reply<T> = Result<Response<T>, Status>;
+
+pub struct PodcastsService {
+    pub changes: Changes,
+    pub blobs: Arc<Blobs>,
+}
+
+/// Seeks a queued episode to its saved position when its turn has come.
+pub struct ResumeEntries(pub Changes);
+
+#[tonic::async_trait]
+impl Podcasts for PodcastsService {
+    async fn list(&self, request: Request<wire::ListEpisodesRequest>) -> Reply<wire::EpisodeList> {
+        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        // Every player asks this for every song, and the answer for music must cost no round trip.
+        if let Some(Selection::Track(track)) = Selection::parse(&asked.id) {
+            let is_music = |state: &Shard| {
+                state.track(&track).is_some()
+                    && !state.library().items_of(track).any(|it| state.library().is_spoken(it.id))
+            };
+            if self.changes.group.read(is_music) || who.expect_hear(track).await.is_err() {
+                return Ok(Response::new(wire::EpisodeList::default()));
+            }
+        }
+        let reader = reader(self.changes.read().await, &who, &asked.user)?;
+        Ok(Response::new(self.changes.compute(move || reader.list(&asked)).await??))
+    }
+
+    async fn set_position(
+        &self,
+        request: Request<wire::SetPositionRequest>,
+    ) -> Reply<wire::SetPositionReply> {
+        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let (changes, person) = (&self.changes, author(&who, &asked.user)?);
+        let (caller, state) = (changes.caller(&who, &asked.user, "")?, changes.current().await?);
+        let item = match Selection::parse(&asked.id) {
+            Some(Selection::Song(id)) => Some(id),
+            Some(Selection::Track(track)) if who.may_hear(track) => {
+                state.spoken_item_of(&person, track).map(|item| item.id)
+            }
+            _ => None,
+        };
+        let set = log::SetPosition {
+            item: item.ok_or_else(|| ApiError::from(Rejection::item_unknown(&"such episode")))?.0,
+            position_ms: asked.position_ms,
+            comment: None,
+            clear: asked.clear,
+            now_unix: changes.people.now_unix(),
+        };
+        changes.commit(operation(Some(caller), Kind::SetPosition(set))).await?;
+        Ok(Response::new(wire::SetPositionReply {}))
+    }
+
+    async fn change(
+        &self,
+        request: Request<wire::ChangeEpisodesRequest>,
+    ) -> Reply<wire::ChangeEpisodesReply> {
+        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let mut reply = wire::ChangeEpisodesReply::default();
+        match asked.keep {
+            Some(new) if asked.remove.is_empty() => {
+                reply.kept = Some(self.keep(&who, &asked.user, new).await?)
+            }
+            Some(_) => {
+                return Err(
+                    ApiError::Invalid("give `keep` or `remove`, not both".to_owned()).into()
+                );
+            }
+            None => reply.removed = self.remove(&who, &asked.user, &asked.remove).await?,
+        }
+        Ok(Response::new(reply))
+    }
+}
+
+impl PodcastsService {
+    async fn keep(
+        &self,
+        who: &Requester,
+        user: &str,
+        mut new: wire::NewEpisode,
+    ) -> Result<wire::Episode, ApiError> {
+        let (changes, owner) = (&self.changes, author(who, user)?);
+        let id = TrackId::from_wire(&hex::decode(&new.track).unwrap_or_default())?;
+        let (caller, state) = (changes.caller(who, user, "")?, changes.current().await?);
+        who.expect_hear(id).await?;
+        // Older nodes would drop the field, and their state would differ.
+        if state.level() < jam_proto::level::FeatureLevel::HOUSEHOLD {
+            new.subscribed_on.clear();
+        }
+        let track = state.track(&id).cloned().ok_or(Denial::TrackGone)?;
+        let absent = || {
+            ApiError::Unavailable("this node does not have the episode yet; try again".to_owned())
+        };
+        let file = self.blobs.file(&id.into()).await.ok_or_else(absent)?;
+        let tags = changes.compute(move || details::of_upload(file, &track, "")).await?;
+        let invalid =
+            || ApiError::Invalid("each key must be 16 hex digits, not all zero".to_owned());
+        let details = spoken::of_episode(new, &owner, tags).ok_or_else(invalid)?;
+        let details = Some(Box::pin(books::adopt(changes, &owner, id, details)).await?);
+        let keep =
+            log::KeepUpload { track: id.to_wire(), details, now_unix: changes.people.now_unix() };
+        let answer = changes.commit(operation(Some(caller), Kind::KeepEpisode(keep))).await?;
+        let reader = reader(changes.group.read(Shard::clone), who, user)?;
+        let item = reader.state.library().item(answer.decode());
+        Ok(reader.episode(item.ok_or(ApiError::Unknown)?))
+    }
+
+    async fn remove(&self, who: &Requester, user: &str, ids: &[String]) -> Result<u32, ApiError> {
+        let (changes, owner) = (&self.changes, author(who, user)?);
+        let (caller, state) = (changes.caller(who, user, "")?, changes.current().await?);
+        let mut items = BTreeSet::new();
+        for id in ids.iter().collect::<BTreeSet<_>>() {
+            let named: Vec<_> = match parse_id(id)? {
+                Selection::Song(song) => state.library().item(song).into_iter().collect(),
+                Selection::Group(show) => state.library().items_in(show).collect(),
+                _ => return Err(Rejection::item_unknown(&"such episode").into()),
+            };
+            items.extend(named.iter().filter(|it| it.is_episode_of(&owner)).map(|it| it.id.0));
+        }
+        let remove = Kind::RemoveEpisodes(log::RemoveItems { items: items.into_iter().collect() });
+        Ok(changes.commit(operation(Some(caller), remove)).await?.decode::<Count>().0)
+    }
+}
+
+fn reader(state: Shard, who: &Requester, user: &str) -> Result<Reader, ApiError> {
+    Ok(Reader { viewer: viewer(&state, who, "")?, person: author(who, user)?, state })
+}
+
+impl Job for ResumeEntries {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        RESUME_INTERVAL
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        let now = leader.clock.now();
+        let due =
+            leader.group.read(|state| state.library().positions().due_resumes(state.core(), now));
+        for resume in due {
+            if let Err(error) = self.0.propose(operation(None, Kind::ResumeEntry(resume))).await {
+                tracing::debug!(%error, "could not resume an episode");
+                break;
+            }
+        }
+    }
+}

@@ -1,0 +1,216 @@
+//! A person's mixes. The first request of a period commits them, so later plays change nothing and all nodes agree.
+
+use std::collections::BTreeSet;
+
+use jam_engine::error::api_error::ApiError;
+use jam_people::Requester;
+use jam_proto::author::Author;
+use jam_proto::ids::check_user_name;
+use jam_proto::library::radio::MIX_SONGS_MAX;
+use jam_proto::library::{GroupKind, ItemId, Selection, Viewer};
+use jam_proto::playlists::{Mark, User};
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::{MixSet, StoreMixes, StoredMix};
+use jam_proto::wire::v1::{Mix, MixList, MixesRequest, Row};
+use jam_recommend::{Model, Pick};
+
+use super::{Recommender, is_candidate, tastes};
+use crate::changes::{operation, viewer};
+use crate::library::details::hash;
+use crate::library::rows;
+
+const KINDS: [&str; 3] = ["daily", "weekly", "new"];
+const DAY_SECS: i64 = 86_400;
+/// 5 January 1970.
+const FIRST_MONDAY_UNIX: i64 = 4 * DAY_SECS;
+/// How long a song counts as a new arrival.
+const NEW_SECS: i64 = 30 * DAY_SECS;
+/// A node whose clock is behind by less than this accepts the mixes of the next period.
+const SKEW_SECS: i64 = DAY_SECS;
+/// How long a mix lasts that is made while a scan adds songs.
+const PROVISIONAL_SECS: i64 = 60;
+/// A scan counts as adding songs if the library has one of at most this age.
+const GROWING_SECS: i64 = 600;
+
+/// The mixes of one person, kind and period.
+struct Order {
+    person: Author,
+    viewer: Viewer,
+    kind: &'static str,
+    until_unix: i64,
+}
+
+impl Recommender {
+    pub(super) async fn mixes_for(
+        &self,
+        who: &Requester,
+        asked: MixesRequest,
+    ) -> Result<MixList, ApiError> {
+        let kinds: Vec<&'static str> =
+            KINDS.into_iter().filter(|kind| asked.kind.is_empty() || asked.kind == *kind).collect();
+        if kinds.is_empty() {
+            return Err(ApiError::Invalid("the kind must be daily, weekly or new".to_owned()));
+        }
+        if who.person().is_none() {
+            check_user_name(&asked.user)?;
+        }
+        let (changes, person) = (&self.queueing.changes, Author::new(who.person(), &asked.user));
+        let (state, user) = (changes.read().await, User::of(&person));
+        let (viewer, now_unix) = (viewer(&state, who, "")?, changes.people.now_unix());
+        let mut is_growing = None;
+        for &kind in &kinds {
+            let stored = state.library().radio().mixes(&user, kind);
+            let is_valid = stored.is_some_and(|set| is_current(kind, set.until_unix, now_unix));
+            if is_valid || asked.export {
+                continue;
+            }
+            let until_unix = period_end(kind, now_unix);
+            let order = Order { person: person.clone(), viewer: viewer.clone(), kind, until_unix };
+            if is_growing.is_none() {
+                is_growing = Some(self.is_library_growing(&state, now_unix).await);
+            }
+            let mut set = self.with_model(move |model, state| order.make(model, state)).await?;
+            if is_growing == Some(true) {
+                set.until_unix = set.until_unix.min(now_unix + PROVISIONAL_SECS);
+            }
+            // Having no mix is not worth a log entry, unless that ends an old one.
+            if !set.mixes.is_empty() || stored.is_some_and(|old| !old.mixes.is_empty()) {
+                let replaces_unix = stored.map_or(0, |old| old.until_unix);
+                let store = Kind::StoreMixes(StoreMixes { set: Some(set), replaces_unix });
+                let caller = changes.caller(who, &asked.user, "")?;
+                changes.commit(operation(Some(caller), store)).await?;
+            }
+        }
+        Ok(list(&changes.group.read(Shard::clone), &viewer, &user, &kinds, asked.export))
+    }
+
+    /// The first of a person's daily mixes. One that they have not asked for today is made, but not stored.
+    pub(crate) async fn daily_mix(&self, person: &Author) -> Result<Option<StoredMix>, ApiError> {
+        let changes = &self.queueing.changes;
+        let state = changes.group.read(Shard::clone);
+        let now_unix = changes.people.now_unix();
+        let kind = "daily";
+        let stored = state.library().radio().mixes(&User::of(person), kind);
+        if let Some(set) = stored.filter(|set| is_current(kind, set.until_unix, now_unix)) {
+            return Ok(set.mixes.first().cloned());
+        }
+        let viewer = state.viewer(person.id(), false, None);
+        let until_unix = period_end(kind, now_unix);
+        let order = Order { person: person.clone(), viewer, kind, until_unix };
+        let set = self.with_model(move |model, state| order.make(model, state)).await?;
+        Ok(set.mixes.into_iter().next())
+    }
+
+    /// A routine scan that finds nothing does not count.
+    async fn is_library_growing(&self, state: &Shard, now_unix: i64) -> bool {
+        let newest = state.library().items().next_back().map(|item| item.added_unix);
+        newest.is_none_or(|added| now_unix - added <= GROWING_SECS)
+            && self.queueing.sources.has_running_scan(state).await
+    }
+}
+
+impl Order {
+    fn make(&self, model: &Model, state: &Shard) -> MixSet {
+        let (user, taste) = (User::of(&self.person), tastes::of_person(state, &self.person));
+        let key = |number: i64| {
+            hash(&[user.to_string().as_bytes(), self.kind.as_bytes(), &number.to_le_bytes()])
+        };
+        let (random, allowed) = (key(self.until_unix), |id| is_candidate(state, &self.viewer, id));
+        let ids = |picks: &[Pick]| picks.iter().map(|pick| pick.song).collect::<Vec<u32>>();
+        let mut mixes = Vec::new();
+        let mut add = |title: String, items: Vec<u32>| {
+            if !items.is_empty() {
+                let id = key(mixes.len() as i64);
+                mixes.push(StoredMix { id, title, items });
+            }
+        };
+        match self.kind {
+            "daily" => {
+                for (index, mix) in model.daily_mixes(&taste, random, &allowed).iter().enumerate() {
+                    let genre = genre_name(state, mix).map(|name| format!(": {name}"));
+                    let title = format!("Daily mix {}{}", index + 1, genre.unwrap_or_default());
+                    add(title, ids(&mix.songs));
+                }
+            }
+            "weekly" => {
+                add("Weekly mix".to_owned(), ids(&model.weekly_mix(&taste, random, &allowed)))
+            }
+            _ => add("New arrivals".to_owned(), self.arrivals(state, &user)),
+        }
+        let until_unix = if mixes.is_empty() { 0 } else { self.until_unix };
+        MixSet { kind: self.kind.to_owned(), until_unix, mixes }
+    }
+
+    /// The newest songs of followed artists. Those of one scan stay in the order of their files.
+    fn arrivals(&self, state: &Shard, user: &User) -> Vec<u32> {
+        let mut found = BTreeSet::new();
+        for (mark, _) in state.playlists().marks_of(user) {
+            if let Mark::Group(artist) = mark
+                && artist.kind == GroupKind::Artist
+            {
+                let items = state.library().items_in(*artist);
+                found.extend(items.map(|item| (self.until_unix - item.added_unix, item.id.0)));
+            }
+        }
+        let recent = found.into_iter().take_while(|(age, _)| *age <= NEW_SECS).map(|(_, id)| id);
+        recent.filter(|id| is_candidate(state, &self.viewer, *id)).take(MIX_SONGS_MAX).collect()
+    }
+}
+
+fn genre_name(state: &Shard, mix: &jam_recommend::Mix) -> Option<String> {
+    let items = mix.songs.iter().filter_map(|pick| state.library().item(ItemId(pick.song)));
+    let mut genres = items.flat_map(|item| item.details().genres);
+    genres.find(|genre| Some(genre.key) == mix.genre).map(|genre| genre.name)
+}
+
+/// What is stored, without the songs that the person may no longer see.
+fn list(state: &Shard, viewer: &Viewer, user: &User, kinds: &[&str], is_export: bool) -> MixList {
+    let (radio, mut list) = (state.library().radio(), MixList::default());
+    let row = |id: ItemId| state.item_for(viewer, id).ok().map(|item| rows::song(state, item));
+    for set in kinds.iter().filter_map(|kind| radio.mixes(user, kind)) {
+        list.mixes.extend(set.mixes.iter().map(|mix| Mix {
+            id: Selection::Mix(mix.id).to_string(),
+            kind: set.kind.clone(),
+            title: mix.title.clone(),
+            until_unix: set.until_unix,
+            songs: mix.items.iter().filter_map(|id| row(ItemId(*id))).collect(),
+        }));
+    }
+    list.mixes.retain(|mix| !mix.songs.is_empty());
+    if let Some(profile) = radio.profile(user).filter(|_| is_export) {
+        let bare = |id: ItemId| Row { id: id.to_string(), ..Row::default() };
+        list.skipped =
+            profile.skipped.iter().map(|id| row(*id).unwrap_or_else(|| bare(*id))).collect();
+    }
+    list
+}
+
+/// The next midnight in UTC; for the weekly mix, the one that begins a Monday.
+fn period_end(kind: &str, now_unix: i64) -> i64 {
+    let length = if kind == "weekly" { 7 * DAY_SECS } else { DAY_SECS };
+    now_unix - (now_unix - FIRST_MONDAY_UNIX).rem_euclid(length) + length
+}
+
+/// Mixes from a clock that was far ahead are replaced, like those of a past period.
+fn is_current(kind: &str, until_unix: i64, now_unix: i64) -> bool {
+    now_unix < until_unix && until_unix <= period_end(kind, now_unix + SKEW_SECS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn periods_end_at_midnight_and_tolerate_a_slow_clock() {
+        // 1 January 2024.
+        let monday = 1_704_067_200;
+        assert_eq!(KINDS.map(|kind| period_end(kind, monday - 1)), [monday; 3]);
+        assert_eq!(KINDS.map(|kind| (period_end(kind, monday) - monday) / DAY_SECS), [1, 7, 1]);
+        for kind in KINDS {
+            assert!(is_current(kind, monday, monday - 1) && !is_current(kind, monday, monday));
+            assert!(is_current(kind, period_end(kind, monday), monday - 60));
+            assert!(!is_current(kind, monday + 70 * DAY_SECS, monday));
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Chooses one automatic song for a room, copies it to the nodes, and queues it.
+
+use std::sync::Arc;
+
+use jam_engine::error::api_error::ApiError;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::event::Entry;
+use jam_proto::library::{ItemId, Viewer};
+use jam_proto::room::Room;
+use jam_proto::shard::{Answer, Shard};
+use jam_proto::time::SharedTime;
+use jam_proto::wire::log::v1::library_change::Kind;
+use jam_proto::wire::log::v1::{Caller, PickSong, StartStation};
+use jam_recommend::{Model, Taste};
+
+use super::reasons::{Basis, in_words};
+use super::{Recommender, is_candidate, tastes};
+use crate::changes::operation;
+use crate::library::details::hash;
+use crate::library::queueing::{is_temporary, not_queued};
+
+/// Songs that are tried for one pick. The last attempt takes one that has a copy.
+const ATTEMPTS_MAX: usize = 8;
+/// Queue entries that count as recent, besides the room's history.
+const QUEUED_MAX: usize = 100;
+
+/// What one pick is chosen by.
+pub(super) struct Criteria {
+    /// Songs that are tried first, before the model's.
+    pub openers: Vec<u32>,
+    pub start: Option<StartStation>,
+    room: String,
+    picks: u64,
+    viewer: Viewer,
+    taste: Taste,
+    basis: Basis,
+    /// Oldest first.
+    recent: Vec<u32>,
+    /// Whether a song waits behind the current one.
+    has_next: bool,
+}
+
+/// What a room has played and queued, oldest first.
+pub(super) fn recent_entries(room: &Room, now: SharedTime) -> Vec<Entry> {
+    let at = now.max(room.last_effective());
+    [room.history_at(at), room.queue_head_at(at, QUEUED_MAX)].concat()
+}
+
+impl Criteria {
+    pub fn new(
+        state: &Shard,
+        room: &Room,
+        now: SharedTime,
+        viewer: Viewer,
+        (mut taste, basis): (Taste, Basis),
+    ) -> Self {
+        let radio = state.library().radio().room(room.code()).cloned().unwrap_or_default();
+        tastes::add_skips(state, &mut taste, &radio.skipped);
+        let played = tastes::songs_of(state, recent_entries(room, now).iter());
+        // A removed pick is not in the history, and must not come right back.
+        let removed = radio.skipped.iter().map(|id| id.0).filter(|id| !played.contains(id));
+        let recent = removed.chain(played.iter().copied()).collect();
+        let has_next = room.queue_len_at(now.max(room.last_effective())) > 1;
+        let (room, picks) = (room.code().to_string(), radio.picks);
+        Self {
+            openers: Vec::new(),
+            start: None,
+            room,
+            picks,
+            viewer,
+            taste,
+            basis,
+            recent,
+            has_next,
+        }
+    }
+
+    fn choose(
+        &self,
+        model: &Model,
+        state: &Shard,
+        failed: &[u32],
+        needs_copy: bool,
+    ) -> Option<PickSong> {
+        let item = |id| state.library().item(ItemId(id));
+        let allowed = |id: u32| {
+            is_candidate(state, &self.viewer, id)
+                && !failed.contains(&id)
+                && (!needs_copy || item(id).is_some_and(|item| state.copy_of(item).is_some()))
+        };
+        // A retry chooses the same song, and so finds the copy that the first attempt began.
+        let random = hash(&[self.room.as_bytes(), &self.picks.to_le_bytes()]);
+        let openers: Vec<u32> = self.openers.iter().copied().filter(|id| allowed(*id)).collect();
+        let (item, reason) = if openers.is_empty() {
+            let pick = model.pick(&self.taste, &self.recent, random, &allowed)?;
+            // New songs may be back in seconds, as when another node takes over their folder.
+            let has_outage = needs_copy || state.library().sources().any(|(_, it)| !it.is_online);
+            if has_outage
+                && self.has_next
+                && self.start.is_none()
+                && self.recent.contains(&pick.song)
+            {
+                return None;
+            }
+            (pick.song, in_words(item(pick.song)?, pick.reason, self.basis))
+        } else {
+            (openers[random as usize % openers.len()], "The radio starts here".to_owned())
+        };
+        let (room, start) = (self.room.clone(), self.start.clone());
+        Some(PickSong { room, picks: self.picks, item, reason, start })
+    }
+}
+
+impl Recommender {
+    /// `None`: the room may play no song of the library, or the pick is postponed.
+    pub(super) async fn queue_pick(
+        &self,
+        caller: Option<Caller>,
+        criteria: Criteria,
+    ) -> Result<Option<(Answer, ItemId)>, ApiError> {
+        let (changes, criteria) = (&self.queueing.changes, Arc::new(criteria));
+        let (mut failed, mut failure) = (Vec::new(), None);
+        for attempt in 1..=ATTEMPTS_MAX {
+            let needs_copy = attempt == ATTEMPTS_MAX || failure.as_ref().is_some_and(is_temporary);
+            let (criteria, without) = (criteria.clone(), failed.clone());
+            let choosing = self.with_model(move |model, state| {
+                criteria.choose(model, state, &without, needs_copy)
+            });
+            let Some(pick) = choosing.await? else { break };
+            let (item, op) = (ItemId(pick.item), operation(caller.clone(), Kind::PickSong(pick)));
+            // The trial comes first, so that somebody who may not start a radio causes no copy.
+            let copied = match changes.try_out(changes.group.read(Shard::clone), op.clone()) {
+                Ok(_) => Ok(()),
+                Err(error) => match error.code() {
+                    ErrorCode::NotCopied => self.queueing.sources.copy(item).await.map(drop),
+                    ErrorCode::TooShort | ErrorCode::Restricted => Err(error),
+                    _ => return Err(error),
+                },
+            };
+            match copied {
+                Ok(()) => return Ok(Some((self.queueing.propose(op, item).await?, item))),
+                Err(error) => failure = Some(error),
+            }
+            failed.push(item.0);
+        }
+        failure.map_or(Ok(None), |error| Err(not_queued(error)))
+    }
+}

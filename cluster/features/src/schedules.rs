@@ -1,0 +1,195 @@
+//! The `Schedule` service: a room's weekly times, its announcements, and the text on its wall.
+
+mod calendar;
+mod follow;
+pub mod music;
+pub mod run;
+mod view;
+
+use jam_engine::error::api_error::ApiError;
+use jam_people::Requester;
+use jam_proto::answer::Id;
+use jam_proto::author::{Author, User};
+use jam_proto::command::Rejection;
+use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::Selection;
+use jam_proto::playlists::LIKES;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::change_schedule::Kind;
+use jam_proto::wire::log::v1::{Caller, ChangeSchedule, SaveClip, library_change};
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::schedule_server::Schedule;
+use tonic::{Request, Response, Status};
+
+use self::music::ScheduledMusic;
+use crate::changes::operation;
+use crate::library::queueing::Queueing;
+
+type Reply<T> = Result<Response<T>, Status>;
+
+pub struct ScheduleService {
+    pub queueing: Queueing,
+    pub music: ScheduledMusic,
+}
+
+/// Who changes which schedule.
+struct Edit {
+    caller: Caller,
+    by: Author,
+    code: RoomCode,
+}
+
+#[tonic::async_trait]
+impl Schedule for ScheduleService {
+    async fn show(&self, request: Request<wire::ShowScheduleRequest>) -> Reply<wire::RoomSchedule> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
+        let state = self.queueing.changes.read().await;
+        expect_level(&state)?;
+        Ok(Response::new(self.view(&state, &code, &author(&who, &asked.user)?).await?))
+    }
+
+    async fn save_time(
+        &self,
+        request: Request<wire::SaveTimeRequest>,
+    ) -> Reply<wire::ScheduleReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let edit = self.begin(&who, &asked.room, &asked.user, asked.request).await?;
+        let mut time = asked.time.unwrap_or_default();
+        // The library may have changed since the first attempt, whose answer a repeat must get.
+        if self.queueing.changes.group.read(|state| state.answer_to(&edit.caller)).is_none() {
+            self.resolve(&edit, &mut time).await?;
+        }
+        self.commit(edit, Kind::SaveTime(time)).await
+    }
+
+    async fn announce(
+        &self,
+        request: Request<wire::AnnounceRequest>,
+    ) -> Reply<wire::ScheduleReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let edit = self.begin(&who, &asked.room, &asked.user, asked.request).await?;
+        let track = hex::decode(&asked.track)
+            .map_err(|_| ApiError::Invalid("a track is named by 64 hex digits".to_owned()))?;
+        let title = asked.title.trim().to_owned();
+        let clip = SaveClip { track, title, every_minutes: asked.every_minutes, next: asked.next };
+        self.commit(edit, Kind::SaveClip(clip)).await
+    }
+
+    async fn remove(
+        &self,
+        request: Request<wire::UnscheduleRequest>,
+    ) -> Reply<wire::ScheduleReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let edit = self.begin(&who, &asked.room, &asked.user, asked.request).await?;
+        self.commit(edit, Kind::Remove(asked.id)).await
+    }
+
+    async fn dismiss(
+        &self,
+        request: Request<wire::DismissMissesRequest>,
+    ) -> Reply<wire::ScheduleReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let edit = self.begin(&who, &asked.room, &asked.user, asked.request).await?;
+        self.commit(edit, Kind::Dismiss(asked.through)).await
+    }
+
+    async fn set_wall_text(
+        &self,
+        request: Request<wire::WallTextRequest>,
+    ) -> Reply<wire::ScheduleReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let edit = self.begin(&who, &asked.room, &asked.user, asked.request).await?;
+        let text = asked.text.split_whitespace().collect::<Vec<_>>().join(" ");
+        self.commit(edit, Kind::WallText(text)).await
+    }
+}
+
+impl ScheduleService {
+    async fn begin(
+        &self,
+        who: &Requester,
+        room: &str,
+        user: &str,
+        mut request: String,
+    ) -> Result<Edit, ApiError> {
+        // This node may itself repeat the proposal.
+        if request.is_empty() {
+            request = hex::encode(rand::random::<[u8; 16]>());
+        }
+        let caller = self.queueing.changes.caller(who, user, &request)?;
+        expect_level(&self.queueing.changes.current().await?)?;
+        Ok(Edit { caller, by: author(who, user)?, code: RoomCode::parse(room)? })
+    }
+
+    /// Checks and completes what `apply` cannot: the zone and the list.
+    async fn resolve(&self, edit: &Edit, time: &mut wire::WeeklyTime) -> Result<(), ApiError> {
+        let state = self.queueing.changes.group.read(Shard::clone);
+        state.schedules().may_schedule(state.core(), &edit.code, &edit.by)?;
+        time.zone = calendar::zone_name(&time.zone)?;
+        if time.id != 0 && time.list.is_empty() && !time.list_title.is_empty() {
+            time.list = former_owners_music(&state, &edit.code, time.id)?;
+        }
+        if time.list == LIKES {
+            let likes = state.playlists().likes_of(&User::of(&edit.by));
+            let likes = likes.ok_or_else(|| Rejection::item_unknown(&"liked songs"))?;
+            time.list = likes.id.to_string();
+        }
+        // A time can be turned off also after its list is gone.
+        let has_title = time.off && !time.list_title.is_empty();
+        if !time.list.is_empty() && !has_title {
+            self.music.resolve(&edit.code, &edit.by, time).await?;
+        }
+        Ok(())
+    }
+
+    async fn commit(&self, edit: Edit, kind: Kind) -> Reply<wire::ScheduleReply> {
+        let changes = &self.queueing.changes;
+        let change = ChangeSchedule {
+            room: edit.code.to_string(),
+            now_unix: changes.people.now_unix(),
+            kind: Some(kind),
+        };
+        let op = operation(Some(edit.caller), library_change::Kind::ChangeSchedule(change));
+        let Id(id) = changes.commit(op).await?.decode();
+        let state = changes.group.read(Shard::clone);
+        let schedule = self.view(&state, &edit.code, &edit.by).await.ok();
+        Ok(Response::new(wire::ScheduleReply { id, schedule }))
+    }
+}
+
+/// The music of a time that a new owner takes over. They were shown only its title.
+fn former_owners_music(state: &Shard, code: &RoomCode, id: u64) -> Result<String, ApiError> {
+    let stored = state.schedules().schedule(code).into_iter().flat_map(|schedule| &schedule.times);
+    let time = stored.filter_map(|stored| stored.time.as_ref()).find(|time| time.id == id);
+    let list = time.map(|time| time.list.as_str()).unwrap_or_default();
+
+    // The id of a playlist is also its link, and each person numbers their own stations.
+    let is_of_library =
+        Selection::parse(list).is_some_and(|it| !matches!(it, Selection::Playlist(_)));
+    if is_of_library || list == wire::WeeklyTime::DAILY_MIX {
+        return Ok(list.to_owned());
+    }
+    let advice = "this time plays the former owner's own music; remove it, and set a new one";
+    Err(ApiError::Invalid(advice.to_owned()))
+}
+
+fn author(who: &Requester, user: &str) -> Result<Author, ApiError> {
+    Ok(who.author()?.unwrap_or_else(|| Author::from(user)))
+}
+
+fn expect_level(state: &Shard) -> Result<(), ApiError> {
+    let needed = FeatureLevel::HOUSE;
+    let in_force = state.level();
+    if in_force < needed {
+        return Err(ApiError::LevelNeeded { command: "schedule", needed, in_force });
+    }
+    Ok(())
+}

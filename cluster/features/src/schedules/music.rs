@@ -1,0 +1,104 @@
+//! What a weekly time starts: a list of the library, a saved station, or the daily mix.
+
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_fetch::{Fetcher, address};
+use jam_proto::author::Author;
+use jam_proto::command::Rejection;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
+use jam_proto::library::Selection;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::ChangeOrder;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::v1::WeeklyTime;
+use tokio::time::timeout;
+use tonic::Code;
+
+use crate::fetching::refusal;
+use crate::library::queueing::Queueing;
+use crate::live::station_client::probe;
+use crate::radio::Recommender;
+
+/// A slow name server must not hold up the list of times.
+const LOOKUP_TIMEOUT: Duration = Duration::from_millis(200);
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub struct ScheduledMusic {
+    pub queueing: Queueing,
+    pub recommender: Recommender,
+    pub fetcher: Fetcher,
+}
+
+impl ScheduledMusic {
+    /// Checks the music of a time that is being saved, and gives it its title.
+    pub(super) async fn resolve(
+        &self,
+        code: &RoomCode,
+        by: &Author,
+        time: &mut WeeklyTime,
+    ) -> Result<(), ApiError> {
+        let state = self.queueing.changes.group.read(Shard::clone);
+        let needed = FeatureLevel::SCHEDULED;
+        let in_force = state.level();
+        if time.has_station_or_mix() && in_force < needed {
+            let command = "a station or a mix in a schedule";
+            return Err(ApiError::LevelNeeded { command, needed, in_force });
+        }
+        if let Some(Selection::Mix(_)) = Selection::parse(&time.list) {
+            let advice = "this mix expires; schedule `daily mix` instead, which is new each day";
+            return Err(ApiError::Invalid(advice.to_owned()));
+        }
+        if let Some(station) = state.schedules().scheduled_station(state.stations(), time, by)? {
+            time.list_title.clone_from(&station.name);
+            time.shuffle = false;
+        } else if time.list == WeeklyTime::DAILY_MIX {
+            "Daily mix".clone_into(&mut time.list_title);
+        } else {
+            time.list_title = self.queueing.scheduled_title(code, by, time).await?;
+        }
+        Ok(())
+    }
+
+    /// Why this node may not fetch a time's station, if that is known without connecting to it.
+    pub(super) async fn station_refusal(&self, by: &Author, time: &WeeklyTime) -> Option<String> {
+        let state = self.queueing.changes.group.read(Shard::clone);
+        let station = state.schedules().scheduled_station(state.stations(), time, by).ok()??;
+        let url = address::parse(&station.url).ok()?;
+
+        let error = timeout(LOOKUP_TIMEOUT, self.fetcher.check(&url)).await.ok()?.err()?;
+        (!error.is_temporary()).then(|| error.to_string())
+    }
+
+    /// Commits the operation that `op` makes of the start of a list, or of none for a station. `seed` decides a shuffle.
+    pub(super) async fn start(
+        &self,
+        code: &RoomCode,
+        by: &Author,
+        time: &WeeklyTime,
+        seed: String,
+        op: impl Fn(Option<ChangeOrder>) -> Op + Send + Sync,
+    ) -> Result<(), ApiError> {
+        let changes = &self.queueing.changes;
+        let state = changes.group.read(Shard::clone);
+        if let Some(station) = state.schedules().scheduled_station(state.stations(), time, by)? {
+            // Once the time has fired, a station that is down would be no miss, and nobody would try it again.
+            let url = address::parse(&station.url).map_err(refusal)?;
+            probe::name(&self.fetcher, &url).await.map_err(|why| ApiError::Relayed {
+                grpc: Code::FailedPrecondition,
+                code: ErrorCode::FetchFailed,
+                message: format!("the station can't be played: {why}"),
+            })?;
+            return changes.commit(op(None)).await.map(drop);
+        }
+        let mut mix = None;
+        if time.list == WeeklyTime::DAILY_MIX {
+            let made = self.recommender.daily_mix(by).await?;
+            mix = Some(made.ok_or_else(|| Rejection::item_unknown(&"songs for a daily mix"))?);
+        }
+        self.queueing.start_scheduled(code, by, time, mix, seed, op).await
+    }
+}

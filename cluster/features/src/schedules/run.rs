@@ -1,0 +1,293 @@
+//! The leader fires the times that are due, and queues the announcements that repeat.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_engine::metrics::labels::ShortHash;
+use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_engine::time::presence::Presence;
+use jam_proto::error_code::{ErrorCode, ErrorKind};
+use jam_proto::ids::RoomCode;
+use jam_proto::level::FeatureLevel;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::change_schedule::Kind;
+use jam_proto::wire::log::v1::log_entry::Op;
+use jam_proto::wire::log::v1::{
+    ChangeOrder, ChangeSchedule, FireTime, StoredTime, TimeMark, library_change,
+};
+use jam_proto::wire::v1::WeeklyTime;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::calendar::{self, Occurrence};
+use super::follow::open_start_steps;
+use super::music::ScheduledMusic;
+use crate::changes::{Changes, operation};
+use crate::library::queueing::{Queueing, is_temporary};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// After a failure that may pass.
+const BACKOFF: Duration = Duration::from_secs(5);
+const MARK_TIMEOUT: Duration = Duration::from_secs(2);
+/// A time that is found later than this was due while the cluster had no leader.
+const PUNCTUAL_SECS: i64 = 5;
+/// By then the speakers are back, and those that did not outlast the outage have left their lists.
+const SPEAKERS_RETURN_SECS: i64 = 20;
+/// The same for a borrowed speaker, which stays listed for 30 s without a heartbeat.
+const BORROWED_RETURN_SECS: i64 = 36;
+
+/// Each room fires in a task of its own, one time after the other, so that a slow source holds up no other room.
+pub struct RunSchedules {
+    music: ScheduledMusic,
+    presence: Arc<Presence>,
+    tasks: JoinSet<()>,
+    running: BTreeMap<RoomCode, AbortHandle>,
+    /// The term and the minute of the last look at the times. They become due only at full minutes.
+    checked: Option<(u64, i64)>,
+    /// The last term in which this node has led, and when it began to.
+    leading: Option<(u64, Instant)>,
+}
+
+impl RunSchedules {
+    pub fn new(music: ScheduledMusic, presence: Arc<Presence>) -> Self {
+        Self {
+            music,
+            presence,
+            tasks: JoinSet::new(),
+            running: BTreeMap::new(),
+            checked: None,
+            leading: None,
+        }
+    }
+}
+
+impl Job for RunSchedules {
+    const NEEDS: Needs = Needs::LeaseAndClock;
+
+    fn interval(&self) -> Duration {
+        POLL_INTERVAL
+    }
+
+    fn clean_up(&mut self) {
+        while self.tasks.try_join_next().is_some() {
+            // Its room may have another time that is due.
+            self.checked = None;
+        }
+        self.running.retain(|_, task| !task.is_finished());
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        let term = leader.group.status().term;
+        self.leading.take_if(|(known, _)| *known != term);
+        let (_, leading_since) = *self.leading.get_or_insert_with(|| (term, Instant::now()));
+        let state = leader.group.read(Shard::clone);
+        if state.schedules().iter().next().is_none() {
+            return;
+        }
+        let changes = self.music.queueing.changes.clone();
+        let clips = state.schedules().due_clips(state.core(), state.evenings(), leader.clock.now());
+        let now_unix = changes.people.now_unix();
+        let steps = open_start_steps(&state, &self.presence, now_unix);
+        let checked = Some((term, now_unix.div_euclid(60)));
+        if self.checked != checked {
+            let music = self.music.clone();
+            let presence = self.presence.clone();
+            let finding = changes.compute(move || Firing::all(&music, &presence, &state, now_unix));
+            let Ok(due) = finding.await else { return };
+            self.checked = checked;
+            for firing in due {
+                let tasks = &mut self.tasks;
+                let running = self.running.entry(firing.room.clone());
+                running.or_insert_with(|| {
+                    tasks.spawn(firing.run_backlog(leader.clone(), leading_since))
+                });
+            }
+        }
+        for (room, seen) in steps {
+            let op = change(&changes, &room, Kind::FollowStart(seen));
+            if let Err(error) = changes.propose(op).await {
+                return tracing::debug!(%error, "could not follow a scheduled start");
+            }
+        }
+        for (room, id) in clips {
+            let op = change(&changes, &room, Kind::PlayDueClip(id));
+            if let Err(error) = changes.propose(op).await {
+                return tracing::debug!(%error, "could not queue an announcement");
+            }
+        }
+    }
+}
+
+/// One occurrence that is due.
+#[derive(Clone)]
+struct Firing {
+    queueing: Queueing,
+    music: ScheduledMusic,
+    presence: Arc<Presence>,
+    room: RoomCode,
+    stored: StoredTime,
+    time: WeeklyTime,
+    due: Occurrence,
+}
+
+impl Firing {
+    /// The earliest of each room.
+    fn all(
+        music: &ScheduledMusic,
+        presence: &Arc<Presence>,
+        state: &Shard,
+        now_unix: i64,
+    ) -> Vec<Self> {
+        let rooms = state.schedules().iter();
+        rooms
+            .filter_map(|(room, _)| Self::earliest(music, presence, state, room, now_unix))
+            .collect()
+    }
+
+    fn earliest(
+        music: &ScheduledMusic,
+        presence: &Arc<Presence>,
+        state: &Shard,
+        room: &RoomCode,
+        now_unix: i64,
+    ) -> Option<Self> {
+        let (stored, due) = calendar::earliest(state.schedules().schedule(room)?, now_unix)?;
+        (due.due_unix <= now_unix).then(|| Self {
+            queueing: music.queueing.clone(),
+            music: music.clone(),
+            presence: presence.clone(),
+            room: room.clone(),
+            stored: stored.clone(),
+            time: stored.time.clone().unwrap_or_default(),
+            due,
+        })
+    }
+
+    /// Goes on with the room's later times at once, because after an outage the room plays until its closing time is reached.
+    async fn run_backlog(mut self, leader: Leader, leading_since: Instant) {
+        loop {
+            self.clone().run(leader.clone(), leading_since).await;
+            let state = leader.group.read(Shard::clone);
+            let now_unix = self.queueing.changes.people.now_unix();
+            match Self::earliest(&self.music, &self.presence, &state, &self.room, now_unix) {
+                Some(next) if next.due.due_unix > self.due.due_unix => self = next,
+                _ => return,
+            }
+        }
+    }
+
+    async fn run(self, leader: Leader, leading_since: Instant) {
+        if !self.follows_starts() {
+            self.wait_for_speakers(leading_since).await;
+        }
+        // Empty, it has the log say that the time was too late.
+        let mut failure = String::new();
+        while self.late_secs() <= FireTime::LATE_SECS_MAX {
+            if !has_majority(&leader).await {
+                return;
+            }
+            let Err(error) = self.attempt().await else { return };
+            if error.code() == ErrorCode::Stale {
+                return;
+            }
+            // A music folder that is offline may come back, and so may a station.
+            let may_return = matches!(error.code(), ErrorCode::NotCopied | ErrorCode::FetchFailed);
+            if error.code() == ErrorCode::ItemUnknown && !self.time.has_station_or_mix() {
+                "its music was deleted, is empty, or is no longer shared".clone_into(&mut failure);
+                break;
+            }
+            if !is_temporary(&error) && !may_return {
+                failure = error.to_string();
+                break;
+            }
+            if error.kind() == ErrorKind::Refused || error.code() == ErrorCode::Unavailable {
+                failure = format!("it kept failing for ten minutes: {error}");
+            }
+            sleep(BACKOFF).await;
+        }
+        self.give_up(failure).await;
+    }
+
+    /// Whether speakers can join a start later.
+    fn follows_starts(&self) -> bool {
+        self.queueing.changes.group.read(Shard::level) >= FeatureLevel::ALARMS
+    }
+
+    /// Just after an outage, the lists lack speakers that are on, and still have some that are off.
+    async fn wait_for_speakers(&self, leading_since: Instant) {
+        let speakers = &self.time.speakers;
+        let group = &self.queueing.changes.group;
+        let is_lent = group
+            .read(|state| speakers.iter().any(|it| state.speakers().is_lent(state.core(), &it.id)));
+        let wait_secs = if is_lent { BORROWED_RETURN_SECS } else { SPEAKERS_RETURN_SECS };
+        let late_secs = self.late_secs();
+        if speakers.is_empty() || late_secs >= FireTime::LATE_SECS_MAX - 2 * wait_secs {
+            return;
+        }
+        let outage_end = if late_secs < PUNCTUAL_SECS { leading_since } else { Instant::now() };
+        sleep_until(outage_end + Duration::from_secs(wait_secs.unsigned_abs())).await;
+    }
+
+    async fn attempt(&self) -> Result<(), ApiError> {
+        let changes = &self.queueing.changes;
+        let by = changes
+            .group
+            .read(|state| state.schedules().scheduler_of(state.core(), &self.room, &self.stored))?;
+        if self.time.list.is_empty() {
+            return changes.commit(self.op(None, String::new())).await.map(drop);
+        }
+        // Each attempt shuffles alike, and so finds the copy that an earlier one began.
+        let seed = format!("{} {} {}", self.room, self.time.id, self.due.date);
+        let op = |list| self.op(list, String::new());
+        self.music.start(&self.room, &by, &self.time, seed, op).await
+    }
+
+    async fn give_up(&self, failure: String) {
+        let outcome = self.queueing.changes.commit(self.op(None, failure)).await;
+        let room = ShortHash::of_room(self.room.as_str());
+        // A late pause or last song takes effect, and is no miss.
+        let is_missed = self.queueing.changes.group.read(|state| {
+            let miss =
+                state.schedules().schedule(&self.room).and_then(|schedule| schedule.misses.last());
+            miss.is_some_and(|it| it.time == self.time.id && it.due_unix == self.due.due_unix)
+        });
+        match outcome {
+            Ok(_) if !is_missed => {}
+            Ok(_) => tracing::warn!(%room, time = self.time.id, "a scheduled time did not fire"),
+            Err(error) => tracing::debug!(%room, %error, "could not record a missed time"),
+        }
+    }
+
+    fn op(&self, list: Option<ChangeOrder>, failure: String) -> Op {
+        let changes = &self.queueing.changes;
+        let fire = FireTime {
+            id: self.time.id,
+            version: self.stored.version,
+            date: self.due.date,
+            due_unix: self.due.due_unix,
+            read_at: changes.clock.now().0,
+            failure,
+            list,
+            is_deserted: self.follows_starts() && !self.presence.has_listeners(&self.room),
+        };
+        change(changes, &self.room, Kind::Fire(fire))
+    }
+
+    fn late_secs(&self) -> i64 {
+        self.queueing.changes.people.now_unix() - self.due.due_unix
+    }
+}
+
+/// A lease outlasts the majority by a moment. An entry that is proposed then would wait in the log, and fire after the outage.
+async fn has_majority(leader: &Leader) -> bool {
+    leader.has(RunSchedules::NEEDS)
+        && leader.group.propose(Op::TimeMark(TimeMark {}), MARK_TIMEOUT).await.is_ok()
+}
+
+fn change(changes: &Changes, room: &RoomCode, kind: Kind) -> Op {
+    let now_unix = changes.people.now_unix();
+    let change = ChangeSchedule { room: room.to_string(), now_unix, kind: Some(kind) };
+    operation(None, library_change::Kind::ChangeSchedule(change))
+}

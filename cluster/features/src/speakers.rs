@@ -1,0 +1,226 @@
+//! The `Speakers` service. The state is replicated: see [`jam_proto::speakers`].
+
+pub mod heartbeats;
+pub mod sleep;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::error::api_error::ApiError;
+use jam_people::{Requester, names};
+use jam_proto::ids::{DeviceId, PersonId, RoomCode};
+use jam_proto::level::FeatureLevel;
+use jam_proto::people::Denial;
+use jam_proto::shard::Shard;
+use jam_proto::wire::log::v1::ShareSpeaker;
+use jam_proto::wire::log::v1::speakers_change::Kind;
+use jam_proto::wire::v1::speakers_server::Speakers;
+use jam_proto::wire::v1::{self as wire, SpeakerList};
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout_at};
+use tonic::{Request, Response, Status};
+
+use self::heartbeats::{Liveness, operation};
+use crate::bridges::BridgesService;
+use crate::changes::Changes;
+
+/// How long a watch waits for a change. The next call is the speaker's heartbeat.
+const HOLD: Duration = Duration::from_secs(2);
+
+type Reply<T> = Result<Response<T>, Status>;
+
+pub struct SpeakersService {
+    pub changes: Changes,
+    pub liveness: Arc<Liveness>,
+    pub bridges: Arc<BridgesService>,
+    /// The revision of all speakers, as this node has applied it.
+    pub revision: watch::Receiver<u64>,
+    pub stopping: watch::Receiver<bool>,
+}
+
+/// An account, on one of its logins.
+struct Asker {
+    person: PersonId,
+    device: Vec<u8>,
+}
+
+impl Asker {
+    fn of(who: &Requester) -> Result<Self, ApiError> {
+        let device = who.device().map(DeviceId::to_wire).unwrap_or_default();
+        Ok(Self { person: who.account()?, device })
+    }
+
+    fn holder(&self, state: &Shard, speaker: &str) -> PersonId {
+        state.speakers().speaker_holder(state.core(), self.person, &self.device, speaker)
+    }
+
+    /// In whose list a run is, if it is in one.
+    fn listed_by(&self, state: &Shard, run: &str) -> Option<PersonId> {
+        let holder = self.holder(state, run);
+        state.speakers().of(holder)?.get(run).map(|_| holder)
+    }
+
+    fn list(&self, state: &Shard, run: &str) -> SpeakerList {
+        state.speakers().speaker_list_for(state.core(), self.person, &self.device, run)
+    }
+}
+
+impl SpeakersService {
+    async fn change<T>(
+        &self,
+        request: Request<T>,
+        kind: impl FnOnce(T) -> Kind,
+    ) -> Reply<SpeakerList> {
+        let who = Requester::of(request.extensions());
+        let asker = Asker::of(&who)?;
+        let kind = kind(request.into_inner());
+        let (speaker, id) = match &kind {
+            Kind::Send(send) => (send.speaker.clone(), send.request.as_str()),
+            Kind::Adjust(adjust) => (adjust.speaker.clone(), adjust.request.as_str()),
+            Kind::Attach(attach) => (attach.speaker.clone(), ""),
+            Kind::Take(take) => (take.speaker.clone(), ""),
+            Kind::Detach(speaker) => (speaker.clone(), ""),
+            Kind::SetSleep(sleep) => (String::new(), sleep.request.as_str()),
+            _ => (String::new(), ""),
+        };
+        let caller = self.changes.caller(&who, "", id)?;
+        let group = &self.changes.group;
+        let is_listed = group.read(|state| asker.listed_by(state, &speaker).is_some());
+        // A hand-off has no time for a trial, which takes another round trip.
+        let is_urgent = is_listed && matches!(kind, Kind::Take(_));
+        let may_silence = match &kind {
+            Kind::Detach(_) => true,
+            Kind::Adjust(adjust) => adjust.stop,
+            // It may move to another room.
+            Kind::Attach(_) => is_listed,
+            // A house speaker leaves its room at once.
+            Kind::Send(_) => {
+                group.read(|state| state.speakers().house_id(asker.person, &speaker).is_some())
+            }
+            _ => false,
+        };
+        let holder = group.read(|state| asker.holder(state, &speaker));
+        let is_bridged = may_silence && self.bridges.plays_personal_room(holder).await;
+        let op = operation(Some(caller), kind, is_bridged);
+        match is_urgent {
+            true => self.changes.propose(op).await?,
+            false => self.changes.commit(op).await?,
+        };
+        Ok(Response::new(group.read(|state| asker.list(state, &speaker))))
+    }
+}
+
+#[tonic::async_trait]
+impl Speakers for SpeakersService {
+    async fn personal_room(
+        &self,
+        request: Request<wire::PersonalRoomRequest>,
+    ) -> Reply<wire::PersonalRoomReply> {
+        let person = Requester::of(request.extensions()).account()?;
+        if self.changes.read().await.personal_room(person).is_none() {
+            let open = |_| Kind::OpenRoom(RoomCode::from_random(rand::random()).to_string());
+            self.change(request, open).await?;
+        }
+        let state = self.changes.group.read(Shard::clone);
+        let room = state.personal_room(person).ok_or(ApiError::from(Denial::RoomClosed))?;
+        let (room, name) = (room.code().to_string(), room.name().to_owned());
+        Ok(Response::new(wire::PersonalRoomReply { room, name }))
+    }
+
+    async fn list(&self, request: Request<wire::ListSpeakersRequest>) -> Reply<SpeakerList> {
+        let person = Requester::of(request.extensions()).account()?;
+        let state = self.changes.read().await;
+        Ok(Response::new(state.speakers().speaker_list(state.core(), person)))
+    }
+
+    async fn watch(&self, request: Request<wire::WatchSpeakersRequest>) -> Reply<SpeakerList> {
+        let asker = Asker::of(&Requester::of(request.extensions()))?;
+        let (asked, group) = (request.into_inner(), &self.changes.group);
+        if !group.contact().is_live() {
+            return Err(ApiError::NoLeader.into());
+        }
+        if let Some(holder) = group.read(|state| asker.listed_by(state, &asked.speaker)) {
+            self.liveness.note(holder, asked.speaker.clone());
+        }
+        let (mut revision, mut stopping) = (self.revision.clone(), self.stopping.clone());
+        let is_newer =
+            |state: &Shard| match state.speakers().of(asker.holder(state, &asked.speaker)) {
+                Some(account) => account.revision > asked.revision,
+                None => !asked.speaker.is_empty() && state.speakers().revision() > asked.revision,
+            };
+        let changed = async { while !group.read(is_newer) && revision.changed().await.is_ok() {} };
+        tokio::select! {
+            biased;
+            _ = stopping.wait_for(|is_stopping| *is_stopping) => {
+                Err(ApiError::Unavailable("this node is stopping; try another one".into()).into())
+            }
+            _ = timeout_at(Instant::now() + HOLD, changed) => {
+                Ok(Response::new(group.read(|state| asker.list(state, &asked.speaker))))
+            }
+        }
+    }
+
+    async fn attach(&self, request: Request<wire::AttachSpeakerRequest>) -> Reply<SpeakerList> {
+        // Until the cluster's upgrade is complete, it is an ordinary speaker.
+        let is_house = request.get_ref().is_house
+            && self.changes.current().await?.level() >= FeatureLevel::HOUSE;
+        self.change(request, |asked| Kind::Attach(wire::AttachSpeakerRequest { is_house, ..asked }))
+            .await
+    }
+
+    async fn detach(&self, request: Request<wire::DetachSpeakerRequest>) -> Reply<SpeakerList> {
+        self.change(request, |asked| Kind::Detach(asked.speaker)).await
+    }
+
+    async fn send(&self, request: Request<wire::SendSoundRequest>) -> Reply<SpeakerList> {
+        self.change(request, Kind::Send).await
+    }
+
+    async fn take(&self, request: Request<wire::TakeSoundRequest>) -> Reply<SpeakerList> {
+        self.change(request, Kind::Take).await
+    }
+
+    async fn adjust(&self, request: Request<wire::AdjustSpeakerRequest>) -> Reply<SpeakerList> {
+        self.change(request, Kind::Adjust).await
+    }
+
+    async fn share(&self, request: Request<wire::ShareSpeakerRequest>) -> Reply<SpeakerList> {
+        Requester::of(request.extensions()).account()?;
+        let state = self.changes.current().await?;
+        let in_force = state.level();
+        if in_force < FeatureLevel::HOUSE {
+            let needed = FeatureLevel::HOUSE;
+            return Err(ApiError::LevelNeeded { command: "share", needed, in_force }.into());
+        }
+        let person = match request.get_ref().account.as_str() {
+            "" => Vec::new(),
+            name => {
+                let account = state.people().named(&names::fold(name));
+                account.ok_or(ApiError::from(Denial::PersonUnknown))?.id.to_wire()
+            }
+        };
+        let invite = hex::decode(&request.get_ref().invite)
+            .map_err(|_| ApiError::Invalid("an invite's id has 32 hex digits".into()))?;
+        let share = |asked: wire::ShareSpeakerRequest| {
+            let wire::ShareSpeakerRequest { speaker, withdraw, .. } = asked;
+            Kind::Share(ShareSpeaker { speaker, person, invite, withdraw })
+        };
+        self.change(request, share).await
+    }
+
+    async fn set_sleep(&self, request: Request<wire::SetSleepRequest>) -> Reply<SpeakerList> {
+        let in_force = self.changes.current().await?.level();
+        if in_force < FeatureLevel::HOUSE {
+            let needed = FeatureLevel::HOUSE;
+            return Err(ApiError::LevelNeeded { command: "a sleep timer", needed, in_force }.into());
+        }
+        self.change(request, Kind::SetSleep).await
+    }
+
+    async fn set_cap(&self, request: Request<wire::SpeakerCap>) -> Reply<wire::SpeakerCap> {
+        let caller = self.changes.caller(&Requester::of(request.extensions()), "", "")?;
+        let asked = request.into_inner();
+        self.changes.commit(operation(Some(caller), Kind::SetCap(asked.cap), false)).await?;
+        Ok(Response::new(asked))
+    }
+}

@@ -1,0 +1,199 @@
+//! The `Stations` service: the radio stations that an account has saved.
+
+pub mod streams;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use jam_engine::error::api_error::ApiError;
+use jam_fetch::{Fetcher, Url, address};
+use jam_people::Requester;
+use jam_proto::answer::Count;
+use jam_proto::author::User;
+use jam_proto::level::FeatureLevel;
+use jam_proto::live::URL_BYTES_MAX;
+use jam_proto::wire::log::v1::change_stations::Kind;
+use jam_proto::wire::log::v1::{
+    Caller, ChangeStations, NewStations, SavedStation, StationEdit, library_change,
+};
+use jam_proto::wire::v1 as wire;
+use jam_proto::wire::v1::stations_server::Stations;
+use jam_search::{Document, Id, Index, Query};
+use tonic::{Request, Response, Status};
+
+use crate::changes::{Changes, operation};
+use crate::fetching::{expect_may_fetch, refusal};
+use crate::live::station_client::probe;
+
+type Reply<T> = Result<Response<T>, Status>;
+
+pub struct StationService {
+    pub changes: Changes,
+    pub fetcher: Fetcher,
+}
+
+#[tonic::async_trait]
+impl Stations for StationService {
+    async fn list(&self, request: Request<wire::ListStationsRequest>) -> Reply<wire::StationList> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let user = User::new(who.person(), &asked.user);
+        let saved = self.changes.read().await.stations().stations_of(&user).to_vec();
+        let stations = self.changes.compute(move || matching(&saved, &asked.words)).await?;
+        Ok(Response::new(wire::StationList { stations }))
+    }
+
+    async fn save(
+        &self,
+        request: Request<wire::SaveStationRequest>,
+    ) -> Reply<wire::SaveStationReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let caller = self.caller(&who, &asked.user, &asked.request).await?;
+        let url = address::parse(&asked.url).map_err(refusal)?;
+        let mut probed = Ok(String::new());
+        if asked.check {
+            expect_may_fetch(&who)?;
+            probed = probe::name(&self.fetcher, &url).await;
+        }
+        let mut station = self.new_station(&url, probed.as_deref().unwrap_or_default());
+        if !asked.name.trim().is_empty() {
+            station.name = asked.name.trim().to_owned();
+        }
+        station.homepage = asked.homepage.trim().to_owned();
+        let Count(added) =
+            self.commit(caller, Kind::Add(NewStations { stations: vec![station] })).await?;
+        let user = User::new(who.person(), &asked.user);
+        let station = self.changes.group.read(|state| {
+            state
+                .stations()
+                .stations_of(&user)
+                .iter()
+                .find(|it| it.url == url.as_str())
+                .map(to_wire)
+        });
+        let warning = probed.err().unwrap_or_default();
+        Ok(Response::new(wire::SaveStationReply { station, is_new: added > 0, warning }))
+    }
+
+    async fn import(
+        &self,
+        request: Request<wire::ImportStationsRequest>,
+    ) -> Reply<wire::ImportStationsReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let caller = self.caller(&who, &asked.user, &asked.request).await?;
+        let bytes = STANDARD
+            .decode(&asked.file)
+            .map_err(|_| ApiError::Invalid("send the file in base64".to_owned()))?;
+        let list = self.changes.compute(move || jam_files::stations::parse(&bytes)).await?;
+        let list = list.map_err(|why| ApiError::Invalid(format!("can't use this file: {why}")))?;
+        let mut stations = Vec::new();
+        for listed in &list.stations {
+            let mut mirrors = listed.addresses.iter().filter_map(|it| address::parse(it).ok());
+            let url = mirrors.find(|url| url.as_str().len() <= URL_BYTES_MAX);
+            stations.extend(url.map(|url| self.new_station(&url, &listed.name)));
+        }
+        let usable = stations.len() as u32;
+        let skipped = (list.skipped + list.stations.len()) as u32 - usable;
+        let Count(added) = self.commit(caller, Kind::Add(NewStations { stations })).await?;
+        let known = usable.saturating_sub(added);
+        Ok(Response::new(wire::ImportStationsReply { added, known, skipped }))
+    }
+
+    async fn edit(
+        &self,
+        request: Request<wire::EditStationRequest>,
+    ) -> Reply<wire::EditStationReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let caller = self.caller(&who, &asked.user, &asked.request).await?;
+        let url = asked.url.as_deref().map(address::parse).transpose().map_err(refusal)?;
+        let edit = StationEdit {
+            id: number(&asked.id),
+            name: asked.name.map(|name| name.trim().to_owned()),
+            url: url.map(String::from),
+            homepage: asked.homepage.map(|homepage| homepage.trim().to_owned()),
+        };
+        self.commit(caller, Kind::Edit(edit)).await?;
+        Ok(Response::new(wire::EditStationReply {}))
+    }
+
+    async fn remove(
+        &self,
+        request: Request<wire::RemoveStationRequest>,
+    ) -> Reply<wire::RemoveStationReply> {
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let caller = self.caller(&who, &asked.user, &asked.request).await?;
+        self.commit(caller, Kind::Remove(number(&asked.id))).await?;
+        Ok(Response::new(wire::RemoveStationReply {}))
+    }
+}
+
+impl StationService {
+    /// Counts the request against the caller's limit, and checks that the cluster knows stations.
+    async fn caller(&self, who: &Requester, user: &str, request: &str) -> Result<Caller, ApiError> {
+        // This node may itself repeat the proposal.
+        let random = hex::encode(rand::random::<[u8; 16]>());
+        let request = if request.is_empty() { random.as_str() } else { request };
+        let caller = self.changes.caller(who, user, request)?;
+        let needed = FeatureLevel::LIVE;
+        let in_force = self.changes.current().await?.level();
+        if in_force < needed {
+            return Err(ApiError::LevelNeeded { command: "stations", needed, in_force });
+        }
+        Ok(caller)
+    }
+
+    async fn commit(&self, caller: Caller, kind: Kind) -> Result<Count, ApiError> {
+        let change = library_change::Kind::ChangeStations(ChangeStations { kind: Some(kind) });
+        Ok(self.changes.commit(operation(Some(caller), change)).await?.decode())
+    }
+
+    /// `name` is the station's own, and may be long or empty.
+    fn new_station(&self, url: &Url, name: &str) -> SavedStation {
+        SavedStation {
+            name: probe::name_or_host(name, url),
+            url: url.to_string(),
+            added_unix: self.changes.people.now_unix(),
+            ..SavedStation::default()
+        }
+    }
+}
+
+/// The best match first, or without words all by name.
+fn matching(saved: &[SavedStation], words: &str) -> Vec<wire::Station> {
+    if words.trim().is_empty() {
+        let mut all = Vec::from_iter(saved.iter().map(to_wire));
+        all.sort_by_cached_key(|station| sort_key(&station.name));
+        return all;
+    }
+    let mut index = Index::default();
+    for (at, station) in saved.iter().enumerate() {
+        let document = Document { title: &station.name, ..Document::default() };
+        index.put(Id { kind: 0, key: at as u64 }, &document);
+    }
+    let hits = index.search(&Query::new(words), &[Some(0)], saved.len()).hits;
+    hits.iter().map(|hit| to_wire(&saved[hit.id.key as usize])).collect()
+}
+
+/// It puts 2 before 10.
+fn sort_key(name: &str) -> String {
+    let letters = Vec::from_iter(jam_search::fold(name).chars());
+    let runs = letters.chunk_by(|left, right| left.is_ascii_digit() && right.is_ascii_digit());
+    let padded = |run: &[char]| {
+        let text = String::from_iter(run);
+        if run[0].is_ascii_digit() { format!("{text:0>10}") } else { text }
+    };
+    runs.map(padded).collect()
+}
+
+fn to_wire(station: &SavedStation) -> wire::Station {
+    let SavedStation { id, name, url, homepage, added_unix } = station.clone();
+    wire::Station { id: format!("station-{id}"), name, url, homepage, added_unix }
+}
+
+/// No station has the number 0.
+fn number(id: &str) -> u64 {
+    id.strip_prefix("station-").and_then(|number| number.parse().ok()).unwrap_or(0)
+}

@@ -1,0 +1,140 @@
+//! The leader fetches each station that a room hears, and relays it as live sound.
+//!
+//! The stations follow from the replicated state, and chunks lie on an absolute grid. So a new leader takes over by starting them
+//! again, and a station that is held or over is disconnected by dropping its task.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jam_engine::time::leader_jobs::{Job, Leader, Needs};
+use jam_fetch::Fetcher;
+use jam_proto::ids::{EntryId, RoomCode};
+use jam_proto::live::{Kind, Station};
+use jam_sender::{Encoder, POLL_INTERVAL, Sender};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use crate::changes::Changes;
+use crate::live::relay::Relay;
+use crate::live::station_client::connect::{Problem, connect};
+use crate::live::station_client::receive::receive;
+use crate::live::watchdog::RECONNECTING;
+
+const INTERVAL: Duration = Duration::from_millis(500);
+/// A dead mirror should not hold up the next one for long.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
+const RETRY_PAUSE_MIN: Duration = Duration::from_millis(500);
+/// A connection that has lasted this long also resets the pause.
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(8);
+
+pub struct FetchStations {
+    fetching: Fetching,
+    /// Dropping a set ends its one task.
+    running: BTreeMap<(RoomCode, EntryId), JoinSet<()>>,
+}
+
+/// What the task of each station needs.
+#[derive(Clone)]
+struct Fetching {
+    changes: Changes,
+    fetcher: Fetcher,
+    relay: Arc<Relay>,
+}
+
+impl FetchStations {
+    pub fn new(changes: Changes, fetcher: Fetcher, relay: Arc<Relay>) -> Self {
+        Self { fetching: Fetching { changes, fetcher, relay }, running: BTreeMap::new() }
+    }
+}
+
+impl Job for FetchStations {
+    const NEEDS: Needs = Needs::Clock;
+
+    fn interval(&self) -> Duration {
+        INTERVAL
+    }
+
+    fn clean_up(&mut self) {
+        if self.fetching.changes.clock.leads_in().is_none() {
+            self.running.clear();
+        }
+    }
+
+    async fn run(&mut self, leader: &Leader) {
+        let mut before = std::mem::take(&mut self.running);
+        for station in leader.group.read(|state| state.live().stations_to_fetch(state.core())) {
+            let key = (station.room.clone(), station.stream);
+            let task = before.remove(&key).unwrap_or_else(|| {
+                let mut task = JoinSet::new();
+                task.spawn(self.fetching.clone().play(station));
+                task
+            });
+            self.running.insert(key, task);
+        }
+    }
+}
+
+impl Fetching {
+    async fn play(self, station: Station) {
+        let sender = Sender::new(Kind::Station, station.delay_ms);
+        let problem = tokio::select! {
+            problem = self.stay_connected(&station, &sender) => problem,
+            Err(error) = self.publish(&station, &sender) => error.to_string(),
+        };
+        tracing::info!(stream = station.stream.0, problem, "a station can't be played");
+        self.relay.fail(&station.room, station.stream, &problem).await;
+    }
+
+    /// Returns a problem that a new connection would not solve. Once a station has played, any failure may pass: servers answer
+    /// with 404 while their source reconnects. The relay ends a station that stays silent.
+    async fn stay_connected(&self, station: &Station, sender: &Sender) -> String {
+        let mut pause = RETRY_PAUSE_MIN;
+        loop {
+            let began = Instant::now();
+            let problem = match connect(&self.fetcher, &station.url, ANSWER_TIMEOUT).await {
+                Ok(stream) => receive(stream, sender).await,
+                Err(problem) => problem,
+            };
+            match problem {
+                Problem::FileEnded => {
+                    // Its last chunks are still to be heard.
+                    sleep(Duration::from_millis(station.delay_ms.into()) * 3 / 2).await;
+                    return "the address is a file, which has ended; `jam add URL` queues files"
+                        .to_owned();
+                }
+                Problem::Lasting(why) if sender.written_frames() == 0 => return why,
+                Problem::Lasting(why) | Problem::Passing(why) => {
+                    tracing::debug!(stream = station.stream.0, why, "reconnecting to a station");
+                    // The advice after the cause is for somebody who has just typed the address.
+                    let cause = why.split(';').next().unwrap_or_default();
+                    let problem = format!("{cause}{RECONNECTING}");
+                    self.relay.report(&station.room, station.stream, &problem);
+                }
+            }
+            if began.elapsed() > RETRY_PAUSE_MAX {
+                pause = RETRY_PAUSE_MIN;
+            }
+            sleep(pause).await;
+            pause = RETRY_PAUSE_MAX.min(pause * 2);
+        }
+    }
+
+    /// Returns only with an error. Gaps are left out, so that the relay notices a station without sound.
+    async fn publish(&self, station: &Station, sender: &Sender) -> anyhow::Result<()> {
+        let Changes { world, clock, .. } = &self.changes;
+        let mut encoder = Encoder::new()?;
+        loop {
+            sleep(POLL_INTERVAL).await;
+            let sound = sender.poll(clock.epoch(), clock.now());
+            let Some(sound) = sound.filter(|sound| !sound.is_gap()) else { continue };
+            let encode = move || encoder.encode(&sound).map(|chunk| (encoder, chunk));
+            let (returned, chunk) = world.blocking(encode).await??;
+            encoder = returned;
+            // The stream has just ended, or this node has lost its clock. The job then drops this task.
+            if let Err(error) = self.relay.publish(&station.room, station.stream, chunk) {
+                tracing::debug!(stream = station.stream.0, ?error, "a station's chunk was refused");
+            }
+        }
+    }
+}
