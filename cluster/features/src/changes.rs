@@ -8,7 +8,8 @@ use jam_engine::group::forward::Forwarder;
 use jam_engine::group::shard::Group;
 use jam_engine::time::clock::NodeClock;
 use jam_people::{Directory, Requester};
-use jam_proto::ids::{RoomCode, check_text};
+use jam_proto::author::Author;
+use jam_proto::ids::{RoomCode, check_text, check_user_name};
 use jam_proto::level::{self, FeatureLevel};
 use jam_proto::library::Viewer;
 use jam_proto::people::Actor;
@@ -109,6 +110,14 @@ impl Changes {
 /// A change of the library as an operation. A node's own has no caller.
 pub fn operation(caller: Option<Caller>, kind: Kind) -> Op {
     Op::Library(Box::new(LibraryChange { caller, kind: Some(kind) }))
+}
+
+/// Who a caller is. `user` is the name of somebody without a login.
+pub(crate) fn author(who: &Requester, user: &str) -> Result<Author, ApiError> {
+    match who.author()? {
+        Some(author) => Ok(author),
+        None => Ok(check_user_name(user).map(|()| user.into())?),
+    }
 }
 
 /// What a caller may see. `room` is that of the request, and may be empty.

@@ -20,10 +20,10 @@ use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::offline_server::Offline;
 use tonic::{Request, Response, Status};
 
-use crate::changes::{Changes, viewer};
+use crate::changes::{Changes, author, viewer};
 use crate::library::catalog::SmartLists;
 use crate::library::rows;
-use crate::plays::{author, operation};
+use crate::plays::operation;
 
 const PAGE_SONGS: usize = 500;
 const TEXT_BYTES_MAX: usize = 64;

@@ -13,8 +13,7 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
-use jam_proto::author::Author;
-use jam_proto::ids::{TrackId, check_user_name};
+use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::{Answer, Shard};
 use jam_proto::wire::log::v1::log_entry::Op;
@@ -26,7 +25,7 @@ use jam_songs::blobs::Blobs;
 use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
-use crate::changes::Changes;
+use crate::changes::{Changes, author};
 use reader::Reader;
 use uploads::UploadTags;
 
@@ -165,11 +164,4 @@ impl Plays for PlaysService {
 
 pub(crate) fn operation(caller: Option<Caller>, kind: Kind) -> Op {
     Op::Plays(Box::new(PlaysChange { caller, kind: Some(kind) }))
-}
-
-pub(crate) fn author(who: &Requester, user: &str) -> Result<Author, ApiError> {
-    match who.author()? {
-        Some(author) => Ok(author),
-        None => Ok(check_user_name(user).map(|()| user.into())?),
-    }
 }

@@ -23,11 +23,10 @@ use jam_songs::blobs::Blobs;
 use tonic::{Request, Response, Status};
 
 use self::listing::Reader;
-use crate::changes::{Changes, operation, viewer};
+use crate::changes::{Changes, author, operation, viewer};
 use crate::library::details::albums::books;
 use crate::library::details::{self, spoken};
 use crate::library::queueing::parse_id;
-use crate::plays::author;
 
 const RESUME_INTERVAL: Duration = Duration::from_millis(250);
 
