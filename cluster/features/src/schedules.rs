@@ -2,6 +2,7 @@
 
 mod calendar;
 mod follow;
+mod list;
 pub mod music;
 pub mod run;
 mod view;

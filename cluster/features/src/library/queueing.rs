@@ -3,7 +3,6 @@
 mod prepare;
 mod reply;
 mod reservations;
-mod scheduled;
 mod several;
 mod waiting;
 
@@ -56,7 +55,7 @@ pub struct Queueing {
     pub choices: Arc<Choices>,
 }
 
-enum Begun {
+pub(crate) enum Begun {
     Queued(Answer, ItemId),
     /// Nothing was queued yet, and the copy has reached this percentage.
     Copying(ItemId, u32),
@@ -64,7 +63,7 @@ enum Begun {
 
 /// How a selection can begin.
 #[derive(Default)]
-struct Start {
+pub(crate) struct Start {
     /// Each with the song that it needs copied. The first that works is taken.
     attempts: Vec<(ItemId, Kind)>,
     /// For a shuffle whose source does not answer.
@@ -72,7 +71,7 @@ struct Start {
     /// It replaces the room's list or radio.
     is_list: bool,
     /// What is known of the answer beforehand.
-    reply: QueueReply,
+    pub reply: QueueReply,
 }
 
 impl Queueing {
@@ -141,7 +140,7 @@ impl Queueing {
         })
     }
 
-    async fn begin(
+    pub(crate) async fn begin(
         &self,
         op: impl Fn(&Kind) -> Op + Send + Sync,
         start: Start,
@@ -202,7 +201,7 @@ fn still_copying() -> ApiError {
 }
 
 impl Start {
-    fn of(
+    pub fn of(
         state: &Shard,
         members: &Members,
         viewer: &Viewer,

@@ -58,7 +58,7 @@ impl ScheduledMusic {
         } else if time.list == WeeklyTime::DAILY_MIX {
             "Daily mix".clone_into(&mut time.list_title);
         } else {
-            time.list_title = self.queueing.scheduled_title(code, by, time).await?;
+            time.list_title = self.list_title(code, by, time).await?;
         }
         Ok(())
     }
@@ -99,6 +99,6 @@ impl ScheduledMusic {
             let made = self.recommender.daily_mix(by).await?;
             mix = Some(made.ok_or_else(|| Rejection::item_unknown(&"songs for a daily mix"))?);
         }
-        self.queueing.start_scheduled(code, by, time, mix, seed, op).await
+        self.start_list(code, by, time, mix, seed, op).await
     }
 }

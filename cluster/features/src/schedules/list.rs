@@ -11,24 +11,25 @@ use jam_proto::wire::log::v1::log_entry::Op;
 use jam_proto::wire::log::v1::{Caller, ChangeOrder, StoredMix};
 use jam_proto::wire::v1::{QueueRequest, WeeklyTime};
 
-use super::{Queueing, Start, parse_id};
+use super::music::ScheduledMusic;
+use crate::library::queueing::{Start, parse_id};
 
-impl Queueing {
+impl ScheduledMusic {
     /// What the list of a time is called. Fails if `by` could not start it now.
-    pub(crate) async fn scheduled_title(
+    pub(super) async fn list_title(
         &self,
         code: &RoomCode,
         by: &Author,
         time: &WeeklyTime,
     ) -> Result<String, ApiError> {
-        let start = self.plan_scheduled(code, by, time, None, String::new()).await?;
+        let start = self.plan_list(code, by, time, None, String::new()).await?;
         let title = cut_tag(start.reply.title);
         Ok(if title.trim().is_empty() { time.list.clone() } else { title })
     }
 
     /// Copies the first song, and commits the operation that `op` makes of the list's start. `seed` decides a shuffle.
     /// A `mix` takes the place of the time's list.
-    pub(crate) async fn start_scheduled(
+    pub(super) async fn start_list(
         &self,
         code: &RoomCode,
         by: &Author,
@@ -37,16 +38,16 @@ impl Queueing {
         seed: String,
         op: impl Fn(Option<ChangeOrder>) -> Op + Send + Sync,
     ) -> Result<(), ApiError> {
-        let start = self.plan_scheduled(code, by, time, mix, seed).await?;
-        let wait = self.waits.resume(&self.sources, &Caller::default(), false);
+        let start = self.plan_list(code, by, time, mix, seed).await?;
+        let wait = self.queueing.waits.resume(&self.queueing.sources, &Caller::default(), false);
         let wrapped = move |kind: &Kind| match kind {
             Kind::ChangeOrder(list) => op(Some(list.clone())),
             _ => op(None),
         };
-        self.begin(wrapped, start, wait).await.map(drop)
+        self.queueing.begin(wrapped, start, wait).await.map(drop)
     }
 
-    async fn plan_scheduled(
+    async fn plan_list(
         &self,
         code: &RoomCode,
         by: &Author,
@@ -54,7 +55,7 @@ impl Queueing {
         mix: Option<StoredMix>,
         seed: String,
     ) -> Result<Start, ApiError> {
-        let state = self.changes.group.read(Shard::clone);
+        let state = self.queueing.changes.group.read(Shard::clone);
         let viewer = state.viewer(by.id(), false, Some(code));
         let mut request = QueueRequest {
             room: code.to_string(),
@@ -83,9 +84,10 @@ impl Queueing {
                 _ => request.id.clone_from(&time.list),
             }
         }
-        let members = self.members.clone();
-        let now_unix = self.changes.people.now_unix();
-        self.changes
+        let members = self.queueing.members.clone();
+        let now_unix = self.queueing.changes.people.now_unix();
+        self.queueing
+            .changes
             .compute(move || Start::of(&state, &members, &viewer, &request, now_unix))
             .await?
     }
