@@ -12,8 +12,9 @@ use futures_util::future::BoxFuture;
 use http::Method;
 use http::request::Parts;
 use jam_engine::error::api_error::ApiError;
+use jam_engine::net::prefix::{Prefix, RemoteAddress};
 use jam_engine::task::opaque::Opaque;
-use jam_people::Requester;
+use jam_people::{Directory, Requester};
 use jam_proto::people::Denial;
 use jam_subsonic::{Code, Login, Parameters, REQUEST_BYTES_MAX};
 use tokio::time::timeout;
@@ -25,6 +26,7 @@ use super::view::View;
 use super::{browse, jukebox, lists, media, personal, playlists, search, stations, system};
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
+use crate::services::admission::Entrance;
 use crate::services::app_passwords::Credentials;
 
 /// The body comes before the login, so anybody can send one.
@@ -96,7 +98,14 @@ async fn log_in(
             Code::WrongPassword,
         ),
     };
-    match shared.services.app_passwords.authenticate(&given, &head.extensions).await {
+
+    let from = RemoteAddress::of(&head.extensions).map(|from| Prefix::of(from.ip()).address());
+    // This gives the connection the limits of a client.
+    let admit = |people: &Directory, principal| match head.extensions.get::<Entrance>() {
+        Some(entrance) => entrance.admit(people, principal),
+        None => Ok(()),
+    };
+    match shared.services.app_passwords.authenticate(&given, from, admit).await {
         Ok(who) => Ok(who),
         Err(ApiError::Denied(Denial::WrongPassword)) => Err(Failure::new(
             code,

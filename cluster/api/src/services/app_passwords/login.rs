@@ -2,20 +2,17 @@
 
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use http::Extensions;
 use jam_engine::error::api_error::ApiError;
-use jam_engine::net::prefix::{Prefix, RemoteAddress};
 use jam_engine::task::on_runtime::in_own_task;
-use jam_people::{Requester, names};
+use jam_people::{Directory, Requester, names};
 use jam_proto::ids::DeviceId;
 use jam_proto::people::rights::{Claims, Principal};
 use jam_proto::people::{Denial, People, Person};
 use lru::LruCache;
 
 use super::{AppPasswords, secret};
-use crate::services::admission::Entrance;
 
 const KNOWN_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 /// Longer names and salts are wrong without being folded or hashed.
@@ -54,22 +51,27 @@ impl Known {
 }
 
 impl AppPasswords {
-    /// Finds the account of a request, and gives its connection the limits of a client. Wrong credentials are
-    /// [`Denial::WrongPassword`], whether or not the account exists.
+    /// Finds the account of a request. Wrong credentials are [`Denial::WrongPassword`], whether or
+    /// not the account exists. `admit` may still refuse the request's connection.
     pub async fn authenticate(
-        self: &Arc<Self>,
+        &self,
         given: &Credentials,
-        extensions: &Extensions,
+        from: Option<IpAddr>,
+        admit: impl FnOnce(&Directory, Principal) -> Result<(), ApiError>,
     ) -> Result<Requester, ApiError> {
-        self.log_in(given, extensions).await.inspect_err(|error| self.changes.people.count(error))
+        let people = &self.changes.people;
+        let admitted = self.log_in(given, from).await.and_then(|principal| {
+            admit(people, principal)?;
+            Ok(Requester::new(people.clone(), principal))
+        });
+        admitted.inspect_err(|error| people.count(error))
     }
 
     async fn log_in(
         &self,
         given: &Credentials,
-        extensions: &Extensions,
-    ) -> Result<Requester, ApiError> {
-        let from = RemoteAddress::of(extensions).map(|from| Prefix::of(from.ip()).address());
+        from: Option<IpAddr>,
+    ) -> Result<Principal, ApiError> {
         self.limit(given, from)?;
         let state = self.changes.read().await;
         let mut found = self.identify(state.people(), given);
@@ -84,16 +86,12 @@ impl AppPasswords {
         }
         let device = found.ok_or(Denial::WrongPassword)?;
         let person = state.people().of_device(device).ok_or(Denial::WrongPassword)?;
-        let principal = Principal::Person(Claims {
+        Ok(Principal::Person(Claims {
             person: person.id,
             device,
             generation: person.generation,
             expires_unix: i64::MAX,
-        });
-        if let Some(entrance) = extensions.get::<Entrance>() {
-            entrance.admit(&self.changes.people, principal)?;
-        }
-        Ok(Requester::new(self.changes.people.clone(), principal))
+        }))
     }
 
     /// Every attempt counts against its address, and over the limit a right guess is refused like a wrong one. The exception is a
