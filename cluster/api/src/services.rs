@@ -3,7 +3,6 @@
 pub mod access_log;
 pub mod accounts;
 pub mod admission;
-pub mod app_passwords;
 mod at_leader;
 pub mod auth;
 mod backup;
@@ -39,7 +38,6 @@ mod relayed;
 mod replace;
 pub mod report;
 pub mod rooms;
-pub mod scrobbling;
 mod session;
 mod settings;
 pub mod songs;

@@ -12,6 +12,8 @@
 //! | `schedules` | Weekly times, announcements and wall texts |
 //! | `stations` | Saved radio stations, and the fetching of those that rooms play |
 //! | `live` | Live sound, and the relay of its chunks |
+//! | `scrobbling` | Sends plays to ListenBrainz and Last.fm |
+//! | `app_passwords` | The logins of Subsonic apps, and the keys that are kept outside the log |
 //! | `speakers` | The speakers of accounts and of the house, and sleep timers |
 //! | `bridges` | Connects bridges with those who control their devices |
 //! | `podcasts` | Episodes, audiobooks and their positions |
@@ -28,11 +30,12 @@
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
+pub mod app_passwords;
 pub mod bridges;
 pub mod changes;
 pub mod cursors;
 pub mod downloads;
-pub mod fetching;
+mod fetching;
 pub mod library;
 pub mod live;
 pub mod orders;
@@ -42,6 +45,7 @@ pub mod plays;
 pub mod podcasts;
 pub mod radio;
 pub mod schedules;
+pub mod scrobbling;
 pub mod speakers;
 pub mod stations;
 

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
-use jam_api::services::app_passwords::AppPasswords;
 use jam_api::services::relay::RelayService;
-use jam_api::services::scrobbling::{
-    AnnounceSongs, NowPlaying, ScrobbleClient, ScrobblingService, SendListens,
-};
+use jam_features::app_passwords::AppPasswords;
 use jam_features::changes::Changes;
 use jam_features::library::sources::Sources;
+use jam_features::scrobbling::{
+    AnnounceSongs, NowPlaying, ScrobbleClient, ScrobblingService, SendListens,
+};
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::app_keys_server::AppKeysServer;
 use tokio::task::JoinSet;

@@ -10,6 +10,7 @@ mod lists;
 use std::sync::Arc;
 
 use http::Extensions;
+use jam_features::app_passwords::AppPasswords;
 use jam_features::changes::Changes;
 use jam_features::playlists::PlaylistService;
 use jam_features::plays::PlaysService;
@@ -26,7 +27,6 @@ use tonic::{Code, Request, Response, Status};
 
 use self::cursor::Cursor;
 use super::accounts::AccountsService;
-use super::app_passwords::AppPasswords;
 
 /// How often playlists and likes are read again because they changed between two parts.
 const RESTARTS_MAX: u32 = 10;

@@ -6,11 +6,13 @@ use axum::response::{IntoResponse, Response};
 use http::header;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::task::opaque::Opaque;
+use jam_features::app_passwords::AppPasswords;
 use jam_features::changes::Changes;
 use jam_features::library::catalog::CatalogService;
 use jam_features::library::queueing::Queueing;
 use jam_features::playlists::PlaylistService;
 use jam_features::radio::Recommender;
+use jam_features::scrobbling::NowPlaying;
 use jam_features::stations::StationService;
 use jam_people::Requester;
 use jam_proto::library::ItemId;
@@ -24,10 +26,8 @@ use super::failure::Failure;
 use super::index::Indexes;
 use super::remote::Remotes;
 use super::view::View;
-use crate::services::app_passwords::AppPasswords;
 use crate::services::relay::RelayService;
 use crate::services::rooms::RoomsService;
-use crate::services::scrobbling::NowPlaying;
 
 /// Answers that are built at one time. This bounds their memory, and the CPU time that they take from the music.
 const BUILT_AT_ONCE: usize = 3;

@@ -14,6 +14,7 @@ use http::request::Parts;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::net::prefix::{Prefix, RemoteAddress};
 use jam_engine::task::opaque::Opaque;
+use jam_features::app_passwords::Credentials;
 use jam_people::{Directory, Requester};
 use jam_proto::people::Denial;
 use jam_subsonic::{Code, Login, Parameters, REQUEST_BYTES_MAX};
@@ -27,7 +28,6 @@ use super::{browse, jukebox, lists, media, personal, playlists, search, stations
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
 use crate::services::admission::Entrance;
-use crate::services::app_passwords::Credentials;
 
 /// The body comes before the login, so anybody can send one.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use jam_features::changes::Changes;
 use jam_fetch::Fetcher;
 use jam_proto::author::Author;
 use jam_proto::ids::PersonId;
@@ -14,7 +13,8 @@ use jam_proto::wire::log::v1::{
 use super::answer::Failure;
 use super::lastfm::LastFm;
 use super::listenbrainz;
-use crate::services::app_passwords::AppPasswords;
+use crate::app_passwords::AppPasswords;
+use crate::changes::Changes;
 
 /// Cheap to clone.
 #[derive(Clone)]

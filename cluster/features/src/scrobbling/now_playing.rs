@@ -42,7 +42,7 @@ impl NowPlaying {
         Self(sender)
     }
 
-    pub(crate) fn announce(&self, state: &Shard, person: PersonId, listen: Listen) {
+    pub fn announce(&self, state: &Shard, person: PersonId, listen: Listen) {
         let is_wanted = !state.scrobbling().of(person).is_empty() && keeps_history(state, person);
         if is_wanted && self.0.try_send((person, listen)).is_err() {
             tracing::debug!("too many songs wait to be announced; this one is left out");

@@ -10,7 +10,6 @@ mod secret;
 use std::sync::Arc;
 
 use jam_engine::error::api_error::ApiError;
-use jam_features::changes::{Changes, operation};
 use jam_people::Requester;
 use jam_proto::answer::Id;
 use jam_proto::ids::check_text;
@@ -23,7 +22,8 @@ use jam_proto::wire::v1::{self as wire, AppPasswordsReply, AppPasswordsRequest};
 use tonic::{Request, Response, Status};
 
 use self::keys::Keys;
-pub(crate) use self::login::Credentials;
+pub use self::login::Credentials;
+use crate::changes::{Changes, operation};
 
 /// The `AppPasswords` service, and the authentication of `/rest`.
 pub struct AppPasswords {
@@ -113,7 +113,7 @@ impl AppPasswords {
     }
 
     /// Commits a change of an account's credentials, and writes it to the audit log.
-    pub(super) async fn commit(
+    pub(crate) async fn commit(
         &self,
         who: &Requester,
         action: &str,

@@ -16,7 +16,6 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::raft::status::Member;
 use jam_engine::task::on_runtime::in_own_task;
 use jam_engine::task::poll;
-use jam_features::changes::Changes;
 use jam_proto::people::AppPassword;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::SealedSecret;
@@ -29,6 +28,7 @@ use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use super::secret::Key;
+use crate::changes::Changes;
 
 /// In the data folder: one key a line, in hex.
 const FILE: &str = "app-keys";

@@ -13,8 +13,6 @@ mod sender;
 use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
-use jam_features::changes::operation;
-use jam_features::fetching::{expect_may_fetch, refusal};
 use jam_fetch::address;
 use jam_people::Requester;
 use jam_proto::answer::Id;
@@ -34,6 +32,8 @@ use self::client::change;
 use self::lastfm::LastFm;
 pub use self::now_playing::{AnnounceSongs, NowPlaying};
 pub use self::sender::SendListens;
+use crate::changes::operation;
+use crate::fetching::{expect_may_fetch, refusal};
 
 /// Below the default deadline of `jam`, so that a person learns which server is silent.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(8);

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
-use jam_features::changes::operation;
 use jam_proto::plays::scrobbling::Scrobbler;
 use jam_proto::wire::log::v1::scrobble_outcome::Kind as Outcome;
 use jam_proto::wire::log::v1::scrobbling_change::Kind;
@@ -19,6 +18,7 @@ use tokio::time::Instant;
 use super::answer::Failure;
 use super::client::{ScrobbleClient, change};
 use super::pace::Pace;
+use crate::changes::operation;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const REQUESTS_MAX: usize = 32;
