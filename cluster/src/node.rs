@@ -5,29 +5,20 @@
 
 mod acme;
 mod applied;
-mod apps;
-mod bridges;
 mod enroll;
 mod features;
 mod folder;
 #[doc(hidden)]
 pub mod fuzz;
 mod joined;
-mod listening;
-mod live;
 mod managed;
 pub mod observer;
 mod parts;
-mod party;
-mod playlists;
-mod podcasts;
 pub(crate) mod ports;
-mod radio;
 pub mod record;
 pub(crate) mod routing;
 pub(crate) mod scheduled_backups;
 mod services;
-mod sources;
 mod stamps;
 
 use std::sync::Arc;

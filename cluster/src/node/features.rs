@@ -1,5 +1,15 @@
 //! Wires the services of the features, and starts their tasks.
 
+mod app_passwords;
+mod bridges;
+mod library;
+mod live;
+mod party;
+mod playlists;
+mod podcasts;
+mod radio;
+mod speakers;
+
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
@@ -49,7 +59,7 @@ impl Parts {
             clock: self.clock.clone(),
             people: joined.people.clone(),
         };
-        super::party::open(&changes, routes);
+        party::open(&changes, routes);
         let live_relay = self.open_live(&changes, routes, tasks);
         let catalog = open_catalog(&changes, routes, tasks);
         let playlists = self.open_playlists(joined, &changes, &catalog.smart, routes);

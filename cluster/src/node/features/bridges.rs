@@ -9,7 +9,7 @@ use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::bridge_relay_server::BridgeRelayServer;
 use tokio::task::JoinSet;
 
-use super::Parts;
+use crate::node::Parts;
 
 impl Parts {
     pub(super) fn open_bridges(

@@ -13,7 +13,7 @@ use jam_proto::wire::peer::v1::live_relay_server::LiveRelayServer;
 use jam_proto::wire::v1::live_chunks_server::LiveChunksServer;
 use tokio::task::JoinSet;
 
-use super::Parts;
+use crate::node::Parts;
 
 impl Parts {
     pub(super) fn open_live(

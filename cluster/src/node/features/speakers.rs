@@ -15,7 +15,7 @@ use jam_proto::wire::peer::v1::heartbeats_server::HeartbeatsServer;
 use jam_songs::blobs::Blobs;
 use tokio::task::JoinSet;
 
-use super::Parts;
+use crate::node::Parts;
 
 impl Parts {
     pub(super) fn open_listening(

@@ -9,7 +9,7 @@ use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_songs::blobs::Blobs;
 use tokio::task::JoinSet;
 
-use super::Parts;
+use crate::node::Parts;
 
 impl Parts {
     pub(super) fn open_podcasts(

@@ -9,8 +9,8 @@ use jam_features::playlists::PlaylistService;
 use jam_features::playlists::social::SocialService;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 
-use super::Parts;
-use super::joined::Joined;
+use crate::node::Parts;
+use crate::node::joined::Joined;
 
 impl Parts {
     pub(super) fn open_playlists(

@@ -10,8 +10,8 @@ use jam_features::radio::features::AnalyzeSongs;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use tokio::task::JoinSet;
 
-use super::Parts;
-use super::joined::Joined;
+use crate::node::Parts;
+use crate::node::joined::Joined;
 
 impl Parts {
     pub(super) fn open_radio(

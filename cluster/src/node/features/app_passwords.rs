@@ -14,7 +14,7 @@ use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::app_keys_server::AppKeysServer;
 use tokio::task::JoinSet;
 
-use super::Parts;
+use crate::node::Parts;
 
 impl Parts {
     pub(super) fn open_apps(
