@@ -1,17 +1,38 @@
-//! Wires the music folders and their services.
+//! Wires the library: its catalog, its music folders, and queueing from them.
 
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
+use jam_api::services::library::LibraryService;
+use jam_api::services::relay::RelayService;
 use jam_api::services::sources::SourcesService;
 use jam_features::changes::Changes;
+use jam_features::library::budget::Copies;
+use jam_features::library::catalog::CatalogService;
 use jam_features::library::details::albums::job::RegroupAlbums;
+use jam_features::library::members::Members;
+use jam_features::library::queueing::Queueing;
 use jam_features::library::sources::{MarkSourcesOffline, Sources};
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_songs::blobs::Blobs;
 use tokio::task::JoinSet;
 
 use crate::node::Parts;
+
+/// The default of tonic, which released programs may rely on for `Catalog`.
+const CATALOG_REQUEST_BYTES_MAX: usize = 4 << 20;
+
+pub(super) fn open_catalog(
+    changes: &Changes,
+    routes: &mut Routes,
+    tasks: &mut JoinSet<()>,
+) -> Arc<CatalogService> {
+    let catalog = CatalogService::new(changes.clone());
+    tasks.spawn(catalog.clone().follow());
+    routes.add_catalog(&catalog, CATALOG_REQUEST_BYTES_MAX);
+    routes.add_browse(&catalog, REQUEST_BYTES_MAX);
+    catalog
+}
 
 impl Parts {
     pub(super) fn open_sources(
@@ -36,5 +57,53 @@ impl Parts {
         routes.add_http(service.clone().lyrics_route());
         routes.add_http(service.cover_route());
         sources
+    }
+
+    /// Serves the songs of the library over HTTP, for apps and downloads.
+    pub(super) fn open_song_relay(
+        &self,
+        changes: &Changes,
+        sources: &Arc<Sources>,
+        routes: &mut Routes,
+        tasks: &mut JoinSet<()>,
+    ) -> Arc<RelayService> {
+        tasks.spawn(sources.clone().close_idle_sounds());
+        let relay = Arc::new(RelayService {
+            changes: changes.clone(),
+            sources: sources.clone(),
+            lines: self.lines.clone(),
+        });
+        routes.add_http(relay.clone().route());
+        relay
+    }
+
+    pub(super) fn queueing(
+        &self,
+        changes: &Changes,
+        catalog: &CatalogService,
+        sources: &Arc<Sources>,
+    ) -> Queueing {
+        Queueing {
+            changes: changes.clone(),
+            sources: sources.clone(),
+            members: Arc::new(Members::new(catalog.lists.clone())),
+            waits: Arc::default(),
+            reservations: Arc::default(),
+            choices: self.metrics.choices.clone(),
+        }
+    }
+
+    pub(super) fn open_library(
+        &self,
+        queueing: &Queueing,
+        blobs: &Arc<Blobs>,
+        routes: &mut Routes,
+        tasks: &mut JoinSet<()>,
+    ) {
+        let leader = self.leader(&queueing.changes.group);
+        tasks.spawn(Copies { queueing: queueing.clone(), blobs: blobs.clone(), leader }.run());
+
+        let service = Arc::new(LibraryService { queueing: queueing.clone(), blobs: blobs.clone() });
+        routes.add_library(&service, REQUEST_BYTES_MAX);
     }
 }

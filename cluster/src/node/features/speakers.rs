@@ -1,39 +1,33 @@
-//! Wires the services for speakers and plays, and starts their tasks.
+//! Wires the service for speakers, and starts its tasks.
 
 use std::sync::Arc;
 
 use jam_api::calls::routes::Routes;
 use jam_features::bridges::BridgesService;
 use jam_features::changes::Changes;
-use jam_features::plays::PlaysService;
-use jam_features::plays::retention::FoldOldPlays;
 use jam_features::speakers::SpeakersService;
 use jam_features::speakers::heartbeats::{DropDeadSpeakers, Liveness};
 use jam_features::speakers::sleep::EndSleepTimers;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::wire::peer::v1::heartbeats_server::HeartbeatsServer;
-use jam_songs::blobs::Blobs;
 use tokio::task::JoinSet;
 
 use crate::node::Parts;
 
 impl Parts {
-    pub(super) fn open_listening(
+    pub(super) fn open_speakers(
         &self,
         changes: &Changes,
-        blobs: &Arc<Blobs>,
         bridges: Arc<BridgesService>,
         routes: &mut Routes,
         tasks: &mut JoinSet<()>,
-    ) -> Arc<PlaysService> {
+    ) {
         let liveness = Arc::<Liveness>::default();
         let leader = self.leader(&changes.group);
         tasks.spawn(liveness.clone().relay_to_leader(changes.forwarder.clone()));
         tasks
             .spawn(leader.clone().repeat(DropDeadSpeakers::new(liveness.clone(), bridges.clone())));
-        tasks.spawn(leader.clone().repeat(EndSleepTimers::default()));
-        tasks.spawn(leader.repeat(FoldOldPlays::new(changes.clone())));
-        let plays = Arc::new(PlaysService::new(changes.clone(), blobs.clone()));
+        tasks.spawn(leader.repeat(EndSleepTimers::default()));
         let speakers = Arc::new(SpeakersService {
             changes: changes.clone(),
             liveness: liveness.clone(),
@@ -43,7 +37,5 @@ impl Parts {
         });
         routes.grpc.add_service(HeartbeatsServer::from_arc(liveness));
         routes.add_speakers(&speakers, REQUEST_BYTES_MAX);
-        routes.add_plays(&plays, REQUEST_BYTES_MAX);
-        plays
     }
 }

@@ -1,0 +1,35 @@
+//! Wires the service for schedules, and starts the leader's job that runs them.
+
+use std::sync::Arc;
+
+use jam_api::calls::routes::Routes;
+use jam_features::library::queueing::Queueing;
+use jam_features::radio::Recommender;
+use jam_features::schedules::ScheduleService;
+use jam_features::schedules::music::ScheduledMusic;
+use jam_features::schedules::run::RunSchedules;
+use jam_proto::limits::REQUEST_BYTES_MAX;
+use tokio::task::JoinSet;
+
+use crate::node::Parts;
+
+impl Parts {
+    pub(super) fn open_schedules(
+        &self,
+        queueing: &Queueing,
+        recommender: &Recommender,
+        routes: &mut Routes,
+        tasks: &mut JoinSet<()>,
+    ) {
+        let music = ScheduledMusic {
+            queueing: queueing.clone(),
+            recommender: recommender.clone(),
+            fetcher: self.fetcher.clone(),
+        };
+        let running = RunSchedules::new(music.clone(), self.presence.clone());
+        tasks.spawn(self.leader(&queueing.changes.group).repeat(running));
+
+        let service = Arc::new(ScheduleService { queueing: queueing.clone(), music });
+        routes.add_schedule(&service, REQUEST_BYTES_MAX);
+    }
+}

@@ -1,0 +1,36 @@
+//! Wires scrobbling, and starts its tasks.
+
+use std::sync::Arc;
+
+use jam_api::calls::routes::Routes;
+use jam_features::app_passwords::AppPasswords;
+use jam_features::changes::Changes;
+use jam_features::scrobbling::{
+    AnnounceSongs, NowPlaying, ScrobbleClient, ScrobblingService, SendListens,
+};
+use jam_proto::limits::REQUEST_BYTES_MAX;
+use tokio::task::JoinSet;
+
+use crate::node::Parts;
+
+impl Parts {
+    pub(super) fn open_scrobbling(
+        &self,
+        changes: &Changes,
+        passwords: &Arc<AppPasswords>,
+        routes: &mut Routes,
+        tasks: &mut JoinSet<()>,
+    ) -> NowPlaying {
+        let client = ScrobbleClient {
+            changes: changes.clone(),
+            passwords: passwords.clone(),
+            fetcher: self.fetcher.clone(),
+        };
+        let leader = self.leader(&changes.group);
+        let now_playing = NowPlaying::start(client.clone(), tasks);
+        tasks.spawn(leader.clone().repeat(AnnounceSongs::new(now_playing.clone())));
+        tasks.spawn(leader.repeat(SendListens::new(client.clone())));
+        routes.add_scrobbling(&Arc::new(ScrobblingService { client }), REQUEST_BYTES_MAX);
+        now_playing
+    }
+}
