@@ -2,6 +2,7 @@
 
 mod allocator;
 mod hosted;
+mod log_filter;
 mod network_folder;
 mod settings;
 #[cfg(unix)]
@@ -163,9 +164,8 @@ fn runtime(workers: usize) -> std::io::Result<Runtime> {
 }
 
 fn start_logging(log: &LogLines, format: LogFormat, filter: &str) -> Result<(), String> {
-    let filter =
-        EnvFilter::try_new(jam_cli::with_moved_targets(filter, jam_cluster::MOVED_LOG_TARGETS))
-            .map_err(|error| format!("--log '{filter}' is not a tracing filter: {error}"))?;
+    let filter = EnvFilter::try_new(log_filter::with_present_targets(filter))
+        .map_err(|error| format!("--log '{filter}' is not a tracing filter: {error}"))?;
     let lines = tracing_subscriber::fmt().with_env_filter(filter).with_writer(log.writer());
     match format {
         LogFormat::Text => lines.with_ansi(jam_cli::has_coloured_errors()).init(),
