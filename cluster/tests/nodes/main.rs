@@ -35,7 +35,7 @@ mod legacy_mode;
 mod limits;
 mod listening;
 #[cfg(unix)]
-mod live_sources;
+mod live;
 mod logging;
 mod machine;
 mod manual;
@@ -47,7 +47,7 @@ mod mp3;
 #[path = "../common/music.rs"]
 mod music;
 mod operators;
-mod parties;
+mod party;
 mod people;
 mod playlists;
 mod podcasts;

@@ -1,5 +1,7 @@
 //! Weekly times fire once, a start never late, and announcements repeat.
 
+mod alarms;
+
 use std::time::Duration;
 
 use futures_util::stream;

@@ -1,5 +1,7 @@
 //! Saved radio stations: who has them, their limits, and what a node does with their addresses.
 
+mod streams;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use jam_proto::people::Purpose;

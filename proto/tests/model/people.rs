@@ -1,14 +1,14 @@
 //! Accounts, guests, devices and invites in the replicated state.
 
 mod guests;
-mod house;
 mod identities;
 mod library;
 mod members;
 mod playlists;
 mod plays;
-mod sleep;
+mod scrobbling;
 mod speakers;
+mod stations;
 mod steps;
 
 use jam_proto::command::{Command, Rejection};

@@ -2,8 +2,6 @@
 //!
 //! A failure prints its shrunk controls. `JAM_SEEDS=A..B` runs other seeds.
 
-mod alarms;
-mod announcements;
 mod controls;
 mod deferred;
 mod earlier;

@@ -5,9 +5,8 @@ mod availability;
 mod cursors;
 mod episodes;
 mod moves;
-mod parties;
+mod party;
 mod radio;
-mod stations;
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
@@ -29,7 +28,7 @@ const NODE: u8 = 0;
 const SONGS: u32 = 8;
 
 /// One source with one album.
-struct Catalog(Cluster);
+pub struct Catalog(pub Cluster);
 
 fn track(item: u32) -> TrackId {
     TrackId([100 + item as u8; 32])
@@ -69,7 +68,7 @@ fn restrict(accounts: &[u8]) -> Kind {
 }
 
 impl Catalog {
-    fn new() -> Self {
+    pub fn new() -> Self {
         let mut catalog = Self(Cluster::with_rules());
         catalog.0.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::LIBRARY.0 }));
         catalog.set_online(true);
@@ -90,7 +89,7 @@ impl Catalog {
             .map_err(|it| it.code())
     }
 
-    fn ask(&mut self, who: u8, kind: Kind) -> Result<u64, ErrorCode> {
+    pub fn ask(&mut self, who: u8, kind: Kind) -> Result<u64, ErrorCode> {
         self.request(who, Vec::new(), kind)
     }
 

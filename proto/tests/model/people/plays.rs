@@ -1,7 +1,5 @@
 //! Counting plays, their retention, and what is left of a forgotten person.
 
-mod scrobbling;
-
 use jam_proto::author::Author;
 use jam_proto::command::{Command, Rejection};
 use jam_proto::ids::{EntryId, PersonId};
@@ -17,7 +15,7 @@ use super::steps::{Cluster, DAY, ENQUEUE, TRACK, by, id, room};
 use super::{BOB, GUEST, OPERATOR};
 
 /// 2027-01-01, when shared time is 0.
-const START_UNIX: i64 = 1_798_761_600;
+pub const START_UNIX: i64 = 1_798_761_600;
 
 pub fn caller(device: u8) -> Option<log::Caller> {
     (device != 0).then(|| log::Caller { device: id(device), ..Default::default() })
@@ -46,14 +44,20 @@ impl Cluster {
         Answer::from_outcome(&outcome).expect("an answer").map(drop)
     }
 
-    fn change_plays(&mut self, device: u8, kind: Kind) -> Result<(), Rejection> {
+    pub fn change_plays(&mut self, device: u8, kind: Kind) -> Result<(), Rejection> {
         self.apply_checked(Op::Plays(Box::new(log::PlaysChange {
             caller: caller(device),
             kind: Some(kind),
         })))
     }
 
-    fn hears(&mut self, device: u8, entry: u64, from: i64, until: i64) -> Result<(), Rejection> {
+    pub fn hears(
+        &mut self,
+        device: u8,
+        entry: u64,
+        from: i64,
+        until: i64,
+    ) -> Result<(), Rejection> {
         let [from_ms, until_ms] = [from, until].map(|secs| secs.saturating_mul(1000));
         let spans = vec![HeardSpan { entry, track: TRACK.to_string(), from_ms, until_ms }];
         let (room, now_unix) = (room().to_string(), START_UNIX + self.now_secs);

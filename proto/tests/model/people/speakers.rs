@@ -1,5 +1,8 @@
 //! Hand-offs, the cap, and how the personal room follows its owner's speakers.
 
+mod house;
+mod sleep;
+
 use jam_proto::command::{Command, Rejection};
 use jam_proto::ids::{EntryId, PersonId, RoomCode};
 use jam_proto::level::FeatureLevel;

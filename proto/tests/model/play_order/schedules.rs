@@ -1,5 +1,8 @@
 //! Weekly times, from the entries that a leader proposes for them.
 
+mod alarms;
+mod announcements;
+
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;

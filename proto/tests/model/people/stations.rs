@@ -1,9 +1,18 @@
 //! Saved radio stations in snapshots, and after their account is deleted.
 
 use jam_proto::author::User;
+use jam_proto::error_code::ErrorCode;
+use jam_proto::ids::PersonId;
+use jam_proto::level::FeatureLevel;
+use jam_proto::wire::log::v1 as log;
 use log::change_stations::Kind as Change;
+use log::library_change::Kind;
+use log::log_entry::Op;
+use log::people_change;
 
-use super::*;
+use super::library::Catalog;
+use super::steps::{by, id};
+use super::{BOB, GUEST, OPERATOR};
 
 fn save(url: &str) -> Kind {
     let station = log::SavedStation { name: "Jazz".into(), url: url.into(), ..Default::default() };

@@ -10,9 +10,9 @@ use jam_proto::wire::log::v1::scrobbling_change::Kind;
 use jam_proto::wire::log::v1::{self as log, library_change, people_change, plays_change};
 use jam_proto::wire::v1::{PrivacyRequest, ReportedPlay, Track};
 
-use super::super::steps::{Cluster, by, id};
-use super::super::{BOB, GUEST, OPERATOR};
-use super::{START_UNIX, caller};
+use super::plays::{START_UNIX, caller};
+use super::steps::{Cluster, by, id};
+use super::{BOB, GUEST, OPERATOR};
 
 const SONG: TrackId = TrackId([2; 32]);
 const BOBS_ID: PersonId = PersonId([BOB; 16]);

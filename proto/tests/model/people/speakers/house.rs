@@ -12,10 +12,10 @@ use jam_proto::wire::log::v1::speakers_change::Kind;
 use jam_proto::wire::log::v1::{self as log, people_change};
 use jam_proto::wire::v1::{self as wire, HouseSpeaker, SpeakerList};
 
-use super::members::member;
-use super::plays::caller;
-use super::steps::{Cluster, ENQUEUE, TRACK, admit, by, id, invite, room};
-use super::{BOB, GUEST, OPERATOR};
+use crate::people::members::member;
+use crate::people::plays::caller;
+use crate::people::steps::{Cluster, ENQUEUE, TRACK, admit, by, id, invite, room};
+use crate::people::{BOB, GUEST, OPERATOR};
 
 const CARL: u8 = 4;
 const BOBS_PHONE: u8 = 5;

@@ -9,8 +9,8 @@ use jam_reference::{Control, Song};
 use log::change_schedule::Kind;
 use log::log_entry::Op;
 
-use super::jam::{ANN, CAT, DAN, Jam, NODE, code, track};
-use super::schedules::{DUE, weekly};
+use super::{DUE, weekly};
+use crate::play_order::jam::{ANN, CAT, DAN, Jam, NODE, code, track};
 
 const CLIP: Song = 900;
 const PAUSE: Command = Command::Pause { entry: None };

@@ -14,7 +14,7 @@ use log::change_order::Kind as Change;
 use log::change_schedule::Kind;
 use log::log_entry::Op;
 
-use super::jam::{ANN, Answer, CAT, DAN, Jam, NODE, code, track};
+use crate::play_order::jam::{ANN, Answer, CAT, DAN, Jam, NODE, code, track};
 
 const CLIP: Song = 900;
 const REFUSED: Answer = Err(ErrorCode::NotAllowed);

@@ -10,9 +10,9 @@ use jam_proto::wire::log::v1::speakers_change::Kind;
 use jam_proto::wire::log::v1::{RaiseLevel, SpeakersChange};
 use jam_proto::wire::v1::{AttachSpeakerRequest, SetSleepRequest, SpeakerList};
 
-use super::plays::caller;
-use super::steps::{Cluster, id, room};
-use super::{BOB, GUEST};
+use crate::people::plays::caller;
+use crate::people::steps::{Cluster, id, room};
+use crate::people::{BOB, GUEST};
 
 struct Bedroom(Cluster);
 
