@@ -42,7 +42,7 @@
 //! | --- | --- |
 //! | `jam-web` | The web app and its API |
 //! | `jam-api` | Flags, listening ports, admission, the core gRPC services and the Subsonic API |
-//! | `jam-features` | The library, playlists, parties and personal listening |
+//! | `jam-features` | The library, and a module for each other feature |
 //! | `jam-songs` | Songs on disk: ingest, replication, segments, transcoding and retention |
 //! | `jam-people` | Logins, tokens, passwords and their rate limits |
 //! | `jam-engine` | Raft, shared time, and the event streams of rooms |
