@@ -28,7 +28,7 @@ function stage(answer) {
   const rendition = new Rendition('/audio/ab/96', { segments: [{ hash: HASHES[1025], frames: 960 }] }, false);
   rendition.headers = signed('old');
   const cdn = new Cdn(world, () => world.bufferedMs);
-  return Object.assign(world, { segment: () => cdn.segment(rendition, 0) });
+  return Object.assign(world, { segment: (...more) => cdn.segment(rendition, 0, ...more) });
 }
 
 test('hashes are right around the ends of blocks and chunks', () => {
@@ -62,4 +62,20 @@ test('a seek ends the wait for a silent cache', { timeout: 60_000 }, async () =>
   const waiting = world.segment();
   Object.assign(world, { nowMs: 900, bufferedMs: 0 });
   assert.equal(await waiting, null);
+});
+
+test('a download reports its progress, and its abort is not held against the cache', async () => {
+  const half = new ReadableStream({ start: (stream) => stream.enqueue(pattern(500)) });
+  const world = stage(() => new Response(half, { headers: { 'content-length': '1025' } }));
+  const abort = new AbortController();
+  const reports = [];
+  const onProgress = (received, total) => {
+    reports.push({ received, total });
+    abort.abort();
+  };
+  await assert.rejects(world.segment(abort.signal, onProgress), { name: 'AbortError' });
+  assert.deepEqual(reports, [{ received: 500, total: 1025 }]);
+
+  world.answer = good;
+  assert.ok(await world.segment());
 });

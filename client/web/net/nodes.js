@@ -7,6 +7,8 @@ import { randomHex } from './random.js';
 
 /** @import {Failure, Person} from '../api.js' */
 /** @import {Exact, Login, ReplyTo, Routes, SessionRequest} from '../calls.js' */
+/** Called as an answer's body arrives. The total is 0 if it is not stated. @typedef {(receivedBytes: number, totalBytes: number) => void} Progress */
+/** @typedef {RequestInit & {onProgress?: Progress}} Request */
 
 /** A request is given up when nothing of its answer comes for so long. */
 const SILENCE_TIMEOUT_MS = 4_000;
@@ -147,9 +149,9 @@ export class Nodes {
     keep('name', '');
   }
 
-  /** Rejects with a failure, or with the signal's reason. @param {string} path @param {AbortSignal} [signal] */
-  async get(path, signal, origin = this.origin) {
-    return this.#ask(origin, path, { signal }, SILENCE_TIMEOUT_MS);
+  /** Rejects with a failure, or with the signal's reason. @param {string} path @param {AbortSignal} [signal] @param {string} origin @param {Progress} [onProgress] */
+  async get(path, signal, origin = this.origin, onProgress = undefined) {
+    return this.#ask(origin, path, { signal, onProgress }, SILENCE_TIMEOUT_MS);
   }
 
   /**
@@ -221,7 +223,7 @@ export class Nodes {
     }
   }
 
-  /** @param {string} origin @param {string} path @param {RequestInit} request @param {number} timeoutMs */
+  /** @param {string} origin @param {string} path @param {Request} request @param {number} timeoutMs */
   async #ask(origin, path, request, timeoutMs) {
     const headers = { ...this.headers(), ...(request.body ? { 'content-type': 'application/json' } : {}) };
     const answer = await receive(origin + path, { ...request, headers }, timeoutMs).catch(() => null);
@@ -240,8 +242,8 @@ export class Nodes {
   }
 }
 
-/** A whole answer, however slowly it comes. @param {string} url @param {RequestInit} request @param {number} timeoutMs */
-async function receive(url, request, timeoutMs) {
+/** A whole answer, however slowly it comes. @param {string} url @param {Request} request @param {number} timeoutMs */
+async function receive(url, { onProgress, ...request }, timeoutMs) {
   const abort = new AbortController();
   let timer = setTimeout(() => abort.abort(), timeoutMs);
   request.signal?.addEventListener('abort', () => abort.abort());
@@ -250,12 +252,15 @@ async function receive(url, request, timeoutMs) {
     const reader = body?.getReader();
     /** @type {Uint8Array[]} */
     const chunks = [];
+    let length = 0;
     for (let chunk; (chunk = (await reader?.read())?.value); ) {
       chunks.push(chunk);
+      length += chunk.length;
+      if (status === 200) onProgress?.(length, Number(headers.get('content-length')));
       clearTimeout(timer);
       timer = setTimeout(() => abort.abort(), timeoutMs);
     }
-    const bytes = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
+    const bytes = new Uint8Array(length);
     let at = 0;
     for (const chunk of chunks) {
       bytes.set(chunk, at);

@@ -2,6 +2,7 @@
 
 import { blake3 } from './blake3.js';
 
+/** @import {Progress} from '../net/nodes.js' */
 /** @import {Rendition} from './rendition.js' */
 
 const TIMEOUT_MS = { least: 800, most: 4_000 };
@@ -25,15 +26,23 @@ export class Cdn {
     this.#bufferedMs = bufferedMs;
   }
 
-  /** A verified segment with a node's headers, or null if a node has to be asked. @param {Rendition} rendition @param {number} index */
-  async segment(rendition, index) {
+  /**
+   * A verified segment with a node's headers, or null if a node has to be asked.
+   * @param {Rendition} rendition
+   * @param {number} index
+   * @param {AbortSignal} [signal] Rejects with its reason, which is not held against the cache.
+   * @param {Progress} [onProgress]
+   */
+  async segment(rendition, index, signal, onProgress) {
     const [beganMs, abort] = [performance.now(), new AbortController()];
     const isAvoided = this.#retryAtMs > 0 && (beganMs < this.#retryAtMs || this.#isUrgent());
     if (isAvoided || !rendition.headers.has('jam-cdn')) return null;
+    signal?.addEventListener('abort', () => abort.abort());
     const timer = setInterval(() => performance.now() - beganMs >= this.#timeoutMs() && abort.abort(), POLL_MS);
     /** @type {Promise<null>} */
     const late = new Promise((resolve) => abort.signal.addEventListener('abort', () => resolve(null)));
-    const both = Promise.all([this.#download(rendition, index, abort.signal), this.#hash(rendition, index)]);
+    const download = this.#download(rendition, index, abort.signal, onProgress);
+    const both = Promise.all([download, this.#hash(rendition, index)]);
     const verified = both.then(([bytes, hash]) => (bytes && blake3(bytes) === hash ? bytes : null));
     let hasNodeFailed = false;
     const bytes = await Promise.race([verified, late]).catch((failure) => {
@@ -42,6 +51,7 @@ export class Cdn {
     const backoffMs = abort.signal.aborted && this.#isUrgent() ? 0 : BACKOFF_MS;
     clearInterval(timer);
     abort.abort();
+    signal?.throwIfAborted();
     if (bytes) {
       if (this.#retryAtMs <= performance.now()) this.#retryAtMs = 0;
       return { bytes: bytes.buffer, headers: rendition.headers };
@@ -60,8 +70,13 @@ export class Cdn {
     return this.#timeoutMs() === TIMEOUT_MS.least;
   }
 
-  /** @param {Rendition} rendition @param {number} index @param {AbortSignal} signal */
-  async #download(rendition, index, signal) {
+  /**
+   * @param {Rendition} rendition
+   * @param {number} index
+   * @param {AbortSignal} signal
+   * @param {Progress} [onProgress]
+   */
+  async #download(rendition, index, signal, onProgress) {
     let answer = this.#stale.delete(rendition) ? null : await request(rendition, index, signal);
     if (!answer || answer.status === 401 || answer.status === 403) {
       rendition.headers = (await this.#nodes.get(`${rendition.path}/manifest.json`)).headers;
@@ -76,6 +91,7 @@ export class Cdn {
       if (length + value.length > bytes.length) return null;
       bytes.set(value, length);
       length += value.length;
+      onProgress?.(length, Number(answer.headers.get('content-length')));
     }
   }
 

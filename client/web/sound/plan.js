@@ -5,22 +5,29 @@ import { endOf, lengthOf, positionAt } from './timeline.js';
 /** @import {Song, Span} from '../api.js' */
 
 /** Kilobits a second that are good enough for a phone. */
-const KBPS_MAX = 160;
+export const KBPS_MAX = 160;
 /** A quality must leave so much of the line unused. */
 const HEADROOM = 1.5;
 /** The node decodes a faster song from its rendition, which has this rate. */
 const PCM_RATE_MAX = 48_000;
 /** What is fetched ahead of the current song: 80 minutes of Opus, or 9 of PCM. */
 const AHEAD_BYTES = 96e6;
+/** A skip wastes what was fetched ahead. This is two minutes at 24 kbit/s. */
+const SAVER_AHEAD_BYTES = 360_000;
 const URGENT_NS = 6e9;
+/** Until so much is here, quality comes second. */
+const RESERVE_NS = 15e9;
 /** Of the songs that follow, so that a skip finds its sound here. */
 const HEAD_NS = 2e9;
 const NEXT_NS = 30e9;
+/** On a line of so many times its bitrate, a head takes about a second, and so may come before the reserve. */
+const QUICK_HEAD_FACTOR = 4;
 
-/** @typedef {{quality: string, isPcm: boolean, bytesPerSec: number}} Choice */
+/** `kbps` ranks the qualities, and is infinite for PCM. @typedef {{quality: string, isPcm: boolean, kbps: number, bytesPerSec: number}} Choice */
 /**
- * A stretch of a song. `isHead`: it does not sound yet, and would begin at `fromNs`.
- * @typedef {{song: Song, fromNs: number, toNs: number, isUrgent: boolean, isHead: boolean}} Want
+ * A stretch of a song. `isHead`: it does not sound yet, and would begin at `fromNs`. That sounds in `inNs`, which is infinite in a pause.
+ * An `upgrade` asks for the best quality that the link carries. Any quality satisfies the other kinds.
+ * @typedef {{song: Song, fromNs: number, toNs: number, inNs: number, kind: 'urgent' | 'reserve' | 'start' | 'upgrade', isHead: boolean}} Want
  */
 
 /**
@@ -29,44 +36,54 @@ const NEXT_NS = 30e9;
  * @param {number} lineKbps What the line has carried of late.
  * @returns {Choice}
  */
-export function choose({ renditions, sample_rate: rate }, decodesOpus, lineKbps) {
+export function choose({ renditions, sample_rate: rate }, decodesOpus, lineKbps, kbpsMax = KBPS_MAX) {
   if (decodesOpus && renditions.length > 0) {
-    const kbps = renditions.findLast((kbps) => kbps <= Math.min(KBPS_MAX, lineKbps / HEADROOM)) ?? renditions[0];
-    return { quality: `${kbps}`, isPcm: false, bytesPerSec: kbps * 125 };
+    const kbps = renditions.findLast((kbps) => kbps <= Math.min(kbpsMax, lineKbps / HEADROOM)) ?? renditions[0];
+    return { quality: `${kbps}`, isPcm: false, kbps, bytesPerSec: kbps * 125 };
   }
   if (rate > PCM_RATE_MAX && renditions.length > 0) {
-    return { quality: `${renditions.at(-1)}`, isPcm: true, bytesPerSec: 4 * PCM_RATE_MAX };
+    return { quality: `${renditions.at(-1)}`, isPcm: true, kbps: Infinity, bytesPerSec: 4 * PCM_RATE_MAX };
   }
-  return { quality: 'original', isPcm: true, bytesPerSec: 4 * rate };
+  return { quality: 'original', isPcm: true, kbps: Infinity, bytesPerSec: 4 * rate };
 }
 
 /**
- * What should be here, the most pressing first: what sounds now, the heads of what follows, the rest of the current song,
- * and the beginning of the next one.
+ * What should be here, the most pressing first. At any quality: what sounds now, the heads of what follows, and a reserve.
+ * Then at the best one: what sounds soon, those heads, the rest of the current song, and the beginning of the next one.
  * @param {Span[]} spans
  * @param {number} nowNs
  * @param {(song: Song) => Choice} choice
  * @param {number} lineKbps
  * @returns {Want[]}
  */
-export function wants(spans, nowNs, choice, lineKbps = Infinity) {
+export function wants(spans, nowNs, choice, lineKbps = Infinity, savesData = false) {
   const coming = spans.flatMap((span) => {
     const [fromNs, inNs] = [positionAt(span, Math.max(nowNs, span.from_ns)), span.from_ns - nowNs];
-    return span.song && endOf(span) > nowNs ? [{ song: span.song, fromNs, inNs, isHead: inNs > 0 || !span.playing }] : [];
+    if (!span.song || endOf(span) <= nowNs) return [];
+    // A song that is about to be skipped needs nothing beyond that moment.
+    const endNs = Math.min(lengthOf(span.song), span.playing ? positionAt(span, endOf(span)) : Infinity);
+    return [{ song: span.song, fromNs, endNs, inNs, playing: span.playing, isHead: inNs > 0 || !span.playing }];
   });
-  /** @param {typeof coming[0]} of @param {number} ns @param {boolean} isUrgent */
-  const want = ({ song, fromNs, isHead }, ns, isUrgent = false) => {
-    return { song, fromNs, toNs: Math.min(fromNs + ns, lengthOf(song)), isUrgent, isHead };
+  /** @param {typeof coming[0]} of @param {number} ns @param {Want['kind']} kind */
+  const want = ({ song, fromNs, endNs, inNs, playing, isHead }, ns, kind) => {
+    return { song, fromNs, toNs: Math.min(fromNs + ns, endNs), inNs: playing ? Math.max(0, inNs) : Infinity, kind, isHead };
   };
   const soon = coming.filter(({ inNs }) => inNs < URGENT_NS);
   // Beside a song in Opus, one in PCM is about to get its renditions. A slow link waits for those.
   const awaitsOpus = (/** @type {Choice} */ { isPcm, bytesPerSec }) =>
-    isPcm && !choice(coming[0].song).isPcm && (bytesPerSec / 125) * HEADROOM > lineKbps;
+    isPcm && !choice(coming[0].song).isPcm && (savesData || (bytesPerSec / 125) * HEADROOM > lineKbps);
   const later = coming.slice(soon.length, soon.length + 2).filter(({ song }) => !awaitsOpus(choice(song)));
+  const quick = later.filter(({ song }) => !choice(song).isPcm && QUICK_HEAD_FACTOR * song.renditions[0] <= lineKbps);
+  const aheadBytes = savesData ? SAVER_AHEAD_BYTES : AHEAD_BYTES;
+  const aheadNs = (/** @type {Song} */ song) => (aheadBytes / choice(song).bytesPerSec) * 1e9;
   return [
-    ...soon.map((of) => want(of, URGENT_NS, true)),
-    ...later.map((of) => want(of, HEAD_NS)),
-    ...soon.map((of) => want(of, (AHEAD_BYTES / choice(of.song).bytesPerSec) * 1e9)),
-    ...later.slice(0, 1).map((of) => want(of, NEXT_NS)),
+    ...soon.map((of) => want(of, URGENT_NS, 'urgent')),
+    ...quick.map((of) => want(of, HEAD_NS, 'start')),
+    ...soon.map((of) => want(of, RESERVE_NS, 'reserve')),
+    ...later.filter((of) => !quick.includes(of)).map((of) => want(of, HEAD_NS, 'start')),
+    ...soon.map((of) => want(of, Math.min(NEXT_NS, aheadNs(of.song)), 'upgrade')),
+    ...later.map((of) => want(of, HEAD_NS, 'upgrade')),
+    ...soon.map((of) => want(of, aheadNs(of.song), 'upgrade')),
+    ...later.slice(0, 1).map((of) => want(of, Math.min(NEXT_NS, aheadNs(of.song)), 'upgrade')),
   ];
 }

@@ -32,8 +32,6 @@ const SLEEP_MS = 1_000;
 const BLOCKED_MS = 1_000;
 /** What a suspended output is given to start again. Not measured on a phone. */
 const RESUME_NS = 200e6;
-/** With so much of the song here, other downloads may share the link. */
-const SAFE_BUFFER_NS = 15e9;
 /** The feature level that this player knows. Those below 17 are told to upgrade for live sound. */
 const LEVEL = 17;
 
@@ -117,8 +115,7 @@ export class Player {
 
   /** Whether other downloads could delay or interrupt the sound. */
   get needsLink() {
-    const nowNs = this.nowNs();
-    return this.state === 'joining' || (this.#songs.isFetching && nowNs !== null && this.#heldNs(nowNs) < SAFE_BUFFER_NS);
+    return this.state === 'joining' || this.#songs.needsLink;
   }
 
   /** Starts again what `release` or an interruption has stopped. */
@@ -176,6 +173,11 @@ export class Player {
   setChannel(channel) {
     this.#channel = channel;
     if (this.#sound) this.#sound.output.channel = channel;
+  }
+
+  /** @param {import('./bitrate.js').Quality} quality */
+  setQuality(quality) {
+    this.#songs.setQuality(quality);
   }
 
   /** @param {number} ms How much later than it says this device sounds. */

@@ -19,6 +19,8 @@ export class Rendition {
   held = new Map();
   /** Those of the manifest, which may name a CDN. */
   headers = new Headers();
+  /** Of the one that was asked for last, or 0. Opus may be far above its nominal bitrate. */
+  lastSegmentBytes = 0;
   /** The one that was read last is last. @type {Map<number, Decoding>} */
   #decoded = new Map();
   #tell;
@@ -33,6 +35,8 @@ export class Rendition {
     this.path = path;
     this.manifest = manifest;
     this.isPcm = isPcm;
+    /** As in a `Choice`. */
+    this.kbps = isPcm ? Infinity : Number(path.split('/').at(-1));
     this.#tell = tell;
   }
 

@@ -1,0 +1,112 @@
+// Measures the link while the bytes of segments arrive.
+
+/** Long enough to average over bursts of packets, and short enough to save a late fetch. */
+const WINDOW_MS = 400;
+/** A window with less than three packets says nothing about a rate. */
+const WINDOW_BYTES_MIN = 4_000;
+/** A smaller answer measures the round trip, and not the link. */
+const ANSWER_BYTES_MIN = 14_000;
+/** Each rate covers the newest samples up to this time or size, whichever comes first. */
+const RECENT = { ms: WINDOW_MS, bytes: 50_000 };
+const SUSTAINED = { ms: 8_000, bytes: 500_000 };
+const SAMPLES_MAX = 100;
+/** The steady rate stays put until it is this many times the sustained one. */
+const HYSTERESIS = 1.25;
+/** After so long without a sample, the link may be a different one. */
+const STALE_MS = 30_000;
+
+/** @typedef {{ms: number, bytes: number}} Sample */
+
+export class LinkMeter {
+  /** The lower of the recent and the sustained rate. It decides what has to arrive soon. */
+  kbps = Infinity;
+  /** The sustained rate, without its small dips. It decides the quality in the long run. */
+  steadyKbps = Infinity;
+  roundTripMs = 0;
+  /**
+   * The newest comes first.
+   * @type {Sample[]}
+   */
+  #samples = [];
+  #sampledMs = 0;
+  #windowStartMs = 0;
+  #windowBytes = 0;
+
+  get isMeasured() {
+    return this.#samples.length > 0;
+  }
+
+  get isStale() {
+    return this.isMeasured && performance.now() - this.#sampledMs > STALE_MS;
+  }
+
+  /**
+   * The first guess counts until the link is measured.
+   * @param {number} kbps
+   */
+  guess(kbps) {
+    if (this.kbps !== Infinity) return;
+    this.kbps = kbps;
+    this.steadyKbps = kbps;
+  }
+
+  /** Call it with each request. So neither idle time nor the wait for a dead node counts. */
+  startWindow() {
+    this.#windowStartMs = performance.now();
+    this.#windowBytes = 0;
+  }
+
+  /**
+   * Returns whether the rates were updated.
+   * @param {number} bytes What has just arrived.
+   */
+  add(bytes) {
+    this.#windowBytes += bytes;
+    const sample = this.#window();
+    const isComplete = sample.ms >= WINDOW_MS + this.roundTripMs && sample.bytes >= WINDOW_BYTES_MIN;
+    if (isComplete) this.#record(sample);
+    return isComplete;
+  }
+
+  /**
+   * Call it when an answer is complete. A small one can only show that the link is faster.
+   * @param {number} answerBytes
+   */
+  finish(answerBytes) {
+    const sample = this.#window();
+    const isTelling = answerBytes >= ANSWER_BYTES_MIN || kbpsOf(sample) > this.kbps;
+    if (sample.bytes > 0 && isTelling) this.#record(sample);
+  }
+
+  #window() {
+    return { ms: Math.max(1, performance.now() - this.#windowStartMs), bytes: this.#windowBytes };
+  }
+
+  /** @param {Sample} sample */
+  #record(sample) {
+    const earlier = this.isStale ? [] : this.#samples;
+    this.#samples = [sample, ...earlier].slice(0, SAMPLES_MAX);
+    this.#sampledMs = performance.now();
+    this.startWindow();
+
+    const sustainedKbps = this.#rateOver(SUSTAINED);
+    const keptKbps = earlier.length > 0 ? Math.min(this.steadyKbps, HYSTERESIS * sustainedKbps) : 0;
+    this.steadyKbps = Math.max(sustainedKbps, keptKbps);
+    this.kbps = Math.min(sustainedKbps, this.#rateOver(RECENT));
+  }
+
+  /** @param {Sample} limit */
+  #rateOver(limit) {
+    const sum = { ms: 0, bytes: 0 };
+    for (const { ms, bytes } of this.#samples) {
+      const share = Math.min(1, (limit.ms - sum.ms) / ms);
+      sum.ms += share * ms;
+      sum.bytes += share * bytes;
+      if (share < 1 || sum.bytes >= limit.bytes) break;
+    }
+    return kbpsOf(sum);
+  }
+}
+
+/** @param {Sample} sample */
+const kbpsOf = ({ ms, bytes }) => (8 * bytes) / ms;

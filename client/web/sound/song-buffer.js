@@ -1,0 +1,89 @@
+// What is here of one song, at all its qualities, and which of them sounds.
+
+/** @import {Choice, Want} from './plan.js' */
+/** @import {Rendition} from './rendition.js' */
+
+/**
+ * One quality must hold all of an output buffer, so two qualities overlap by more than a short one.
+ * A long one shrinks while it waits.
+ */
+export const OVERLAP_NS = 400e6;
+/** What has been played stays for a seek back. */
+const BEHIND_NS = 60e9;
+/** A better quality takes over only if it will last so long, so that the sound does not flap. */
+const UPGRADE_RUN_NS = 20e9;
+
+export class SongBuffer {
+  /**
+   * The best comes first.
+   * @type {Rendition[]}
+   */
+  #renditions = [];
+  /**
+   * The one that was read last.
+   * @type {Rendition | undefined}
+   */
+  playing;
+
+  /** @param {Rendition} rendition */
+  add(rendition) {
+    const better = this.#renditions.filter(({ kbps }) => kbps > rendition.kbps);
+    this.#renditions.splice(better.length, 0, rendition);
+  }
+
+  /**
+   * Undefined until its manifest is here.
+   * @param {Choice} choice
+   */
+  find({ quality, isPcm }) {
+    return this.#renditions.find((rendition) => rendition.path.endsWith(`/${quality}`) && rendition.isPcm === isPcm);
+  }
+
+  /**
+   * The position up to which the song is here without a hole.
+   * @param {number} ns
+   * @param {number} kbpsMin Lower qualities do not count.
+   */
+  heldUntil(ns, kbpsMin = 0) {
+    const renditions = this.#renditions.filter(({ kbps }) => kbps >= kbpsMin);
+    for (let fromNs = ns; ; ) {
+      const untilNs = Math.max(fromNs, ...renditions.map((rendition) => rendition.heldUntil(fromNs)));
+      if (untilNs === Infinity || untilNs - OVERLAP_NS <= fromNs) return untilNs;
+      fromNs = untilNs - OVERLAP_NS;
+    }
+  }
+
+  /**
+   * The rendition that should play a stretch.
+   * @param {number} fromNs
+   * @param {number} toNs
+   */
+  pick(fromNs, toNs) {
+    const holders = this.#renditions.filter((rendition) => rendition.holds(fromNs, toNs));
+    const lasts = (/** @type {Rendition} */ rendition) => rendition.heldUntil(fromNs) - fromNs >= UPGRADE_RUN_NS;
+    return holders.find((rendition) => rendition === this.playing || lasts(rendition)) ?? holders.at(0);
+  }
+
+  /**
+   * The best quality that is here at a position, if there is one.
+   * @param {number} ns
+   */
+  kbpsAt(ns) {
+    return this.#renditions.find((rendition) => rendition.heldUntil(ns) > Math.max(0, ns))?.kbps;
+  }
+
+  /**
+   * The first segment stays.
+   * @param {Want[]} wants
+   */
+  dropUnwanted(wants) {
+    for (const rendition of this.#renditions) {
+      for (const index of rendition.held.keys()) {
+        const startNs = rendition.startOf(index);
+        const endNs = rendition.startOf(index + 1);
+        const isKept = wants.some((want) => endNs > want.fromNs - BEHIND_NS && startNs < want.toNs + BEHIND_NS);
+        if (!isKept && index > 0) rendition.held.delete(index);
+      }
+    }
+  }
+}
