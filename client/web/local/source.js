@@ -2,12 +2,16 @@
 
 import { failureOf, UNANSWERED } from '../net/failure.js';
 import { downloadOf, urlOf } from '../offline/store.js';
+import { playsOpus } from '../sound/opus.js';
 import { nodes } from '../state/app.js';
 import { loadEpisode } from '../state/current.js';
+import { sound } from '../state/sound.js';
 
 /** @typedef {{url: string, origin: string, file?: string, isEpisode: boolean, startMs: number}} Source `file` names a download. */
 
 const PROBE_TIMEOUT_MS = 5_000;
+/** As the lowest rendition. */
+const SAVER_KBPS = 24;
 
 /**
  * Rejects with a failure.
@@ -22,6 +26,7 @@ export async function openSource({ song, isEpisode = false }, isConverted = fals
   if (file) return { ...about, url: await urlOf(file), origin: '', file: file.name };
   const { ticket } = await nodes.post('/web/ticket', { song: song.id });
   const query = new URLSearchParams({ ...(ticket && { ticket }), ...(isConverted && { format: 'opus' }) });
+  if (sound.savesData && playsOpus()) query.set('kbps', `${SAVER_KBPS}`);
   return { ...about, url: `${nodes.origin}/web/sound/${song.id}?${query}`, origin: nodes.origin };
 }
 

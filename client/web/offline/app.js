@@ -3,6 +3,7 @@
 import { keep, recall } from '../kept.js';
 import { local } from '../local/deck.js';
 import { BASE } from '../net/base.js';
+import { playsOpus } from '../sound/opus.js';
 import { currentPath, go } from '../state/address.js';
 import { events, nodes, offline, rpc } from '../state/app.js';
 import { h } from '../ui/dom.js';
@@ -12,7 +13,6 @@ import { add, exclusively, progress, update } from './downloads.js';
 import { sendPlays } from './plays.js';
 import { removeShell, saveShell } from './shell-copy.js';
 import { load, transact } from './store.js';
-import { playsOpus } from './transfer.js';
 import { downloadsView } from './view.js';
 
 export { downloadsView };

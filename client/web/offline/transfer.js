@@ -1,6 +1,7 @@
 // Fetches one song into the store, from where an earlier attempt stopped.
 
 import { failureOf, needsToken, UNANSWERED } from '../net/failure.js';
+import { playsOpus } from '../sound/opus.js';
 import { nodes } from '../state/app.js';
 import { append, removeFiles, stored, urlOf } from './store.js';
 
@@ -20,7 +21,6 @@ export const FULL = {
   outcome: 'refused',
   message: 'the next song does not fit into the size limit. Raise it, choose a lower quality, or remove a download',
 };
-export const playsOpus = () => new Audio().canPlayType('audio/ogg; codecs=opus') !== '';
 
 /** Rejects with a failure. @param {Wanted} wanted */
 export async function fetchSong(wanted) {

@@ -1,4 +1,4 @@
-// This device's own sound: volume, mute, channel, speaker delay, and its part among an account's speakers.
+// This device's own sound: volume, mute, channel, quality, speaker delay, and its part among an account's speakers.
 
 import { keep, recall } from '../kept.js';
 import { isAppleWebKit } from '../sound/output.js';
@@ -11,10 +11,20 @@ const TRIM_MS = { min: -200, max: 1_000 };
 /** Safari reports a latency that is about this much too short (sendspin-js, pull request 171). Not measured here. */
 const WEBKIT_TRIM_MS = 100;
 
+/** Only Chromium has it. */
+const { connection } = /** @type {{connection?: EventTarget & {saveData?: boolean}}} */ (navigator);
+
+/**
+ * @param {string | null} name
+ * @returns {import('../sound/bitrate.js').Quality}
+ */
+const parseQuality = (name) => (name === 'saver' || name === 'highest' ? name : 'automatic');
+
 class Sound {
   trimMs = Number(recall('trim') ?? (isAppleWebKit() ? WEBKIT_TRIM_MS : 0)) || 0;
   volume = Number(recall('volume') ?? 100);
   channel = recall('channel') ?? 'stereo';
+  quality = parseQuality(recall('quality'));
   isMuted = false;
   /** An interruption has muted this device, so its end unmutes it. */
   isInterrupted = false;
@@ -27,6 +37,13 @@ class Sound {
     player.setChannel(this.channel);
     player.setTrim(this.trimMs);
     this.setLevel(this.volume, recall('muted') === 'yes');
+    this.#applyQuality();
+    connection?.addEventListener('change', () => this.#applyQuality());
+  }
+
+  /** The automatic quality follows the browser's data saver. */
+  get savesData() {
+    return this.quality === 'saver' || (this.quality === 'automatic' && !!connection?.saveData);
   }
 
   /** The account's other device that plays this room, while this one is silent. */
@@ -83,6 +100,18 @@ class Sound {
     this.channel = channel;
     keep('channel', channel);
     player.setChannel(channel);
+  }
+
+  /** @param {string} name */
+  setQuality(name) {
+    this.quality = parseQuality(name);
+    keep('quality', this.quality);
+    this.#applyQuality();
+  }
+
+  #applyQuality() {
+    player.setQuality(this.savesData ? 'saver' : this.quality);
+    changed();
   }
 
   /** @param {number} ms */

@@ -1,4 +1,4 @@
-// Where the sound plays, and this device's speaker delay.
+// Where the sound plays, and this device's quality and speaker delay.
 
 import { moveToRoom } from '../../local/routing.js';
 import { changed, offline, player } from '../../state/app.js';
@@ -19,6 +19,12 @@ const TRIM_ABOUT =
   'A phone or a Bluetooth speaker can play up to a third of a second later than the browser reports. ' +
   'Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.';
 const CHANNELS = { stereo: 'Stereo', left: 'Left channel', right: 'Right channel', mono: 'Mono' };
+const QUALITIES = { automatic: 'Automatic', saver: 'Data saver', highest: 'Highest' };
+const QUALITY_ABOUT = {
+  automatic: 'Follows the speed of your connection.',
+  saver: 'Uses as little data as possible.',
+  highest: 'The best that the server has and your connection carries.',
+};
 
 const soundsHere = () => sound.speaker?.sounds ?? player.state !== 'remote';
 const others = () => sound.speaker?.list.filter(({ id, house }) => id !== sound.speaker?.id && !house) ?? [];
@@ -47,6 +53,7 @@ export function openDevices() {
         h('ul', { id: 'speakers' }),
       ),
       networkSpeakers(signal),
+      qualitySetting(signal),
       channelSetting(),
       h(
         'details',
@@ -67,10 +74,11 @@ export function openDevices() {
 
 /** Other speakers can only play a room. */
 function offerRoom() {
-  dialog('Devices and sound', ({ close }) => {
+  dialog('Devices and sound', ({ close, signal }) => {
     const move = () => [close(), attempt(() => moveToRoom().then(openDevices))];
     return [
       h('div', 'row current', icon('speaker'), lines('This device', 'Playing by itself')),
+      qualitySetting(signal),
       h('p', 'quiet', 'Other speakers stream from the server, at normal speed.'),
       visit.isJam
         ? button('Listen to the jam', () => [close(), sound.listen()])
@@ -84,6 +92,21 @@ function networkSpeakers(signal) {
   const section = h('section', { id: 'bridges', hidden: true });
   attempt(async () => (await lazy.bridge()).showBridges(section, signal));
   return section;
+}
+
+/** @param {AbortSignal} signal */
+function qualitySetting(signal) {
+  const choice = select(QUALITIES, sound.quality, { id: 'quality' });
+  choice.onchange = () => sound.setQuality(choice.value);
+  const note = live(signal, qualityNote, qualityNote, h('p', { id: 'quality-note', className: 'quiet small' }));
+  return h('div', '', setting('Sound quality', choice), note);
+}
+
+function qualityNote() {
+  const followsBrowser = sound.quality === 'automatic' && sound.savesData;
+  const about = followsBrowser ? 'Saves data, as your browser asks.' : QUALITY_ABOUT[sound.quality];
+  const kbps = sound.state === 'playing' && player.report().kbps;
+  return kbps ? `${about} Now ${kbps} kbit/s.` : about;
 }
 
 function channelSetting() {
