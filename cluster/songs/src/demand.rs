@@ -18,9 +18,27 @@ const STANDBY_KBPS: u32 = jam_media::LADDER_KBPS[0];
 const STANDBY_AHEAD: Flicks = Flicks::from_secs(20);
 /// After the current one. `jam join` fetches three, so each is ready before it is asked for.
 const SONGS_AHEAD: usize = 4;
+/// The current song, and the one that a skip starts.
+const IMMINENT_SONGS: usize = 2;
 
 /// A song, and the highest bitrate that it should have, in kbit/s.
 pub(crate) type Need = (TrackId, u32);
+
+/// Needs are met in the order of these fields.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Ranked {
+    purpose: Purpose,
+    starts_in: Flicks,
+    need: Need,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Purpose {
+    /// Without the rendition, a slow link may be silent at any moment.
+    Sound,
+    /// The rendition is a better one, or is needed only later.
+    Reserve,
+}
 
 /// The most urgent first; a song may come twice. `wanted_kbps` has the rooms in which somebody fetches renditions.
 pub(crate) fn needs(
@@ -31,7 +49,7 @@ pub(crate) fn needs(
     let of_room = |(code, room)| in_room(room, now, wanted_kbps.get(code).copied());
     let mut needs: Vec<_> = state.rooms().flat_map(of_room).collect();
     needs.sort_unstable();
-    needs.into_iter().map(|(_, need)| need).collect()
+    needs.into_iter().map(|ranked| ranked.need).collect()
 }
 
 /// Every bitrate of every queued song.
@@ -39,21 +57,32 @@ pub(crate) fn everything(state: &Shard) -> Vec<Need> {
     soonest_first(state).into_iter().map(|track| (track, u32::MAX)).collect()
 }
 
-/// Each with the time until it plays.
-fn in_room(room: &Room, now: SharedTime, wanted_kbps: Option<u32>) -> Vec<(Flicks, Need)> {
+fn in_room(room: &Room, now: SharedTime, wanted_kbps: Option<u32>) -> Vec<Ranked> {
     let now = now.max(room.last_effective());
     let sounding = room.at(now);
-    // Somebody who listens to a paused room is about to play it.
-    let waits = if sounding.playing || wanted_kbps.is_some() { Flicks::ZERO } else { PAUSE };
     let following = room.next_after(now, SONGS_AHEAD).into_iter().map(|(_, entry)| entry);
-    let (mut starts_in, mut needs) = (Flicks::ZERO - sounding.position, Vec::new());
-    for entry in sounding.entry.into_iter().chain(following) {
+
+    // Somebody who listens to a paused room is about to play it.
+    let is_active = sounding.playing || wanted_kbps.is_some();
+    let waits = if is_active { Flicks::ZERO } else { PAUSE };
+    let mut offset = Flicks::ZERO - sounding.position;
+
+    let mut needs = Vec::new();
+    for (index, entry) in sounding.entry.into_iter().chain(following).enumerate() {
         let length = Flicks::from_frames(entry.frames, entry.sample_rate);
-        let is_near = starts_in <= STANDBY_AHEAD + Flicks(length.0 / 8);
-        if let Some(kbps) = wanted_kbps.max(is_near.then_some(STANDBY_KBPS)) {
-            needs.push((waits + starts_in, (entry.track, kbps)));
+        let mut add = |purpose, kbps| {
+            needs.push(Ranked { purpose, starts_in: waits + offset, need: (entry.track, kbps) });
+        };
+
+        let is_near = offset <= STANDBY_AHEAD + Flicks(length.0 / 8);
+        let is_one_skip_away = wanted_kbps.is_some() && index < IMMINENT_SONGS;
+        if is_near || is_one_skip_away {
+            add(if is_active { Purpose::Sound } else { Purpose::Reserve }, STANDBY_KBPS);
         }
-        starts_in += length;
+        if let Some(kbps) = wanted_kbps {
+            add(Purpose::Reserve, kbps);
+        }
+        offset += length;
     }
     needs
 }
@@ -113,10 +142,16 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_gets_the_next_songs_up_to_its_bitrate() {
+    fn a_listener_gets_the_lowest_bitrate_of_two_songs_and_then_the_next_songs_up_to_its_own() {
+        let from = |first: u8, kbps: u32| {
+            let mut expected = vec![(first, 24), (first + 1, 24)];
+            expected.extend((first..first + 5).map(|song| (song, kbps)));
+            expected
+        };
+
         let shard = party(true);
-        assert_eq!(needed(&shard, 250, Some(160)), [2, 3, 4, 5, 6].map(|song| (song, 160)));
-        assert_eq!(needed(&shard, 0, Some(24)), [1, 2, 3, 4, 5].map(|song| (song, 24)));
-        assert_eq!(needed(&party(false), 0, Some(160)), [1, 2, 3, 4, 5].map(|song| (song, 160)));
+        assert_eq!(needed(&shard, 250, Some(160)), from(2, 160));
+        assert_eq!(needed(&shard, 0, Some(24)), from(1, 24));
+        assert_eq!(needed(&party(false), 0, Some(160)), from(1, 160));
     }
 }
