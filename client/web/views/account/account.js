@@ -15,10 +15,10 @@ import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 import { showShortcuts } from '../player/shortcuts.js';
 import { inviteList } from '../room/invite.js';
-import { appPasswords } from './app-passwords.js';
+import { appPasswords } from '../app-passwords/app-passwords.js';
 import { loginMethods } from './methods.js';
-import { scrobbling } from './scrobbling.js';
-import { chooseSpeakers, shareWithInvite } from './speaker-shares.js';
+import { scrobbling } from '../scrobbling/scrobbling.js';
+import { chooseSpeakers, shareWithInvite } from '../speakers/speaker-shares.js';
 
 const LINK_DAYS = 7;
 

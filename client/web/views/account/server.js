@@ -8,7 +8,7 @@ import { ask, field, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm, dialog, menu, toast } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
 import { loadStyles } from '../../ui/styles.js';
-import { figures } from '../library/stats.js';
+import { figures } from '../plays/stats.js';
 import { addFolder } from '../server/add-folder.js';
 import { overview } from '../server/overview.js';
 import { health, polled } from '../server/parts.js';

@@ -11,9 +11,9 @@ import { scanNotice } from '../server/scan.js';
 import { ArrangedList } from './arranged-list.js';
 import { arrangePlaylists } from './arrangement.js';
 import { loadRows } from './bulk.js';
-import { newPlaylist } from './collect.js';
-import { newSmartPlaylist } from './rule-editor.js';
-import { recentlyDeleted } from './trash.js';
+import { newPlaylist } from '../playlists/collect.js';
+import { newSmartPlaylist } from '../playlists/rule-editor.js';
+import { recentlyDeleted } from '../playlists/trash.js';
 
 /** @import {Row, Source} from '../../types.js' */
 

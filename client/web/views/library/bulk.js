@@ -6,7 +6,7 @@ import { resolve } from '../../state/catalog.js';
 import { sound } from '../../state/sound.js';
 import { counted } from '../../ui/format.js';
 import { toast } from '../../ui/overlays.js';
-import { setLikes } from './likes.js';
+import { setLikes } from '../playlists/likes.js';
 
 /** @import {Row, Source} from '../../types.js' */
 

@@ -6,7 +6,7 @@ import { SLOP_PX, track } from '../../ui/drag.js';
 import { counted } from '../../ui/format.js';
 import { attempt } from '../../ui/overlays.js';
 import { likeSongs, queueSongs } from './bulk.js';
-import { addToPlaylist } from './collect.js';
+import { addToPlaylist } from '../playlists/collect.js';
 import { positionOf } from './positions.js';
 import { selection } from './selection.js';
 

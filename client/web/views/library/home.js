@@ -19,7 +19,7 @@ import { lazy } from '../lazy.js';
 import { wishTile } from '../party/wishes.js';
 import { startedTiles } from '../podcasts/started.js';
 import { popular } from '../social/popular.js';
-import { likeButton } from './likes.js';
+import { likeButton } from '../playlists/likes.js';
 import { mixShelf } from './mix-shelf.js';
 import { openMenu, pathOf, shelf } from './rows.js';
 

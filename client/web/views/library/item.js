@@ -15,10 +15,10 @@ import { icon } from '../../ui/icons.js';
 import { toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
 import { showProfile } from './artist.js';
-import { likeButton } from './likes.js';
-import { stars } from './ratings.js';
+import { likeButton } from '../playlists/likes.js';
+import { stars } from '../playlists/ratings.js';
 import { openMenu, pathOf, shelf, songRow } from './rows.js';
-import { radioButton, similarPreview } from './similar.js';
+import { radioButton, similarPreview } from '../radio/similar.js';
 import { songsOf, topSongs } from './songs.js';
 
 /** @import {ArrangedList} from './arranged-list.js' */

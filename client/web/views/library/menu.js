@@ -14,15 +14,15 @@ import { showLink } from '../../ui/share.js';
 import { editRegions } from '../account/regions.js';
 import { lazy } from '../lazy.js';
 import { deleteUploadsItem, uploadsIn } from '../room/delete-upload.js';
-import { choosePlaylist } from './collect.js';
+import { choosePlaylist } from '../playlists/collect.js';
 import { showDetails } from './details.js';
-import { isLiked, setLiked } from './likes.js';
+import { isLiked, setLiked } from '../playlists/likes.js';
 import { positionOf } from './positions.js';
-import { stars } from './ratings.js';
+import { stars } from '../playlists/ratings.js';
 import { pathOf } from './rows.js';
 import { selection } from './selection.js';
 
-export { newPlaylist } from './collect.js';
+export { newPlaylist } from '../playlists/collect.js';
 
 /** @import {Row} from '../../types.js' */
 /** @import {MenuItem} from '../../ui/overlays.js' */

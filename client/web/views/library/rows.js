@@ -10,7 +10,7 @@ import { capital, counted, minutes } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
 import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
-import { likeButton } from './likes.js';
+import { likeButton } from '../playlists/likes.js';
 import { whenOnline } from './returning.js';
 
 /** @import {Among, Row, SongOptions} from '../../types.js' */

@@ -9,7 +9,7 @@ import { attempt, menu, toast } from '../../ui/overlays.js';
 import { enter } from '../../ui/roving.js';
 import { deleteUploadsItem } from '../room/delete-upload.js';
 import { likeSongs, queueSongs, SONGS_MAX } from './bulk.js';
-import { choosePlaylist } from './collect.js';
+import { choosePlaylist } from '../playlists/collect.js';
 import { lengthOf, positionOf, rowAt } from './positions.js';
 
 /** @import {ListedRow} from '../../types.js' */

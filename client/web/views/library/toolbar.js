@@ -11,8 +11,8 @@ import { activeFilters, countFilters, isDescending, NO_FILTERS, ORDERS, YEAR_MAX
 import { loadRows } from './bulk.js';
 import { columnHeads } from './columns.js';
 import { focusRow } from './positions.js';
-import { saveAsSmartPlaylist } from './rule-editor.js';
-import { hasRulesFor } from './rules.js';
+import { saveAsSmartPlaylist } from '../playlists/rule-editor.js';
+import { hasRulesFor } from '../playlists/rules.js';
 
 /** @import {ArrangedList} from './arranged-list.js' */
 

@@ -8,7 +8,7 @@ import { button, h, iconButton, lines, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { attempt } from '../../ui/overlays.js';
 import { slots } from '../player/player.js';
-import { startMissedTimes } from '../schedule/links.js';
+import { startMissedTimes } from '../schedules/links.js';
 import { openRequests } from './last-song.js';
 import { reactButton } from './reactions.js';
 

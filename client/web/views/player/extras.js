@@ -6,7 +6,7 @@ import { currentEpisode, currentLyrics } from '../../state/current.js';
 import { deck, queuePath } from '../../state/deck.js';
 import { dotted, fill, h, iconButton, link, live } from '../../ui/dom.js';
 import { later } from '../../ui/states.js';
-import { likeButton } from '../library/likes.js';
+import { likeButton } from '../playlists/likes.js';
 import { openMenu, pathOf } from '../library/rows.js';
 import { startCaptions } from './captions.js';
 import { liveScope } from './cues.js';

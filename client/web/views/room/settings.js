@@ -11,7 +11,7 @@ import { counted, ROLES } from '../../ui/format.js';
 import { ask, field, select, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm } from '../../ui/overlays.js';
 import { editRegions } from '../account/regions.js';
-import { scheduleLink } from '../schedule/links.js';
+import { scheduleLink } from '../schedules/links.js';
 import { inviteList } from './invite.js';
 import { roomTabs } from './status.js';
 

@@ -6,7 +6,7 @@ import { explain } from '../../texts.js';
 import { button, h, lines, section } from '../../ui/dom.js';
 import { capital, counted } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
-import { figures } from '../library/stats.js';
+import { figures } from '../plays/stats.js';
 import { addMachine } from './add-machine.js';
 import { backupSection } from './backups.js';
 import { health, polled } from './parts.js';

@@ -6,7 +6,7 @@ import { events, rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
 import { button, fill, h, iconButton } from '../../ui/dom.js';
 import { ask, field, select, setting } from '../../ui/forms.js';
-import { pathOf } from './rows.js';
+import { pathOf } from '../library/rows.js';
 import { countsDays, describeOrder, FIELDS, isGroup, newRule, OPERATORS, rulesOfList, SMART_ORDERS } from './rules.js';
 
 /** @import {Row} from '../../types.js' */
@@ -20,7 +20,7 @@ const FIELD_LABELS = Object.fromEntries(Object.entries(FIELDS).map(([name, { lab
 
 export const newSmartPlaylist = () => editRules({ rules: [newRule()], any: false, order: [], limit: 0 });
 
-/** Starts from the songs that a list shows. @param {import('./arrangement.js').Arrangement} how @param {Row} within */
+/** Starts from the songs that a list shows. @param {import('../library/arrangement.js').Arrangement} how @param {Row} within */
 export async function saveAsSmartPlaylist(how, within) {
   const genre = how.genre ? (await catalog('Get', { ids: [how.genre] })).rows[0] : undefined;
   editRules(rulesOfList(how, within, genre?.title ?? ''));

@@ -7,7 +7,7 @@ import { chips, h, heading, lines, link, section } from '../../ui/dom.js';
 import { counted, dateTime, duration } from '../../ui/format.js';
 import { VirtualList } from '../../ui/list.js';
 import { empty, later } from '../../ui/states.js';
-import { pathOf, songRow } from './rows.js';
+import { pathOf, songRow } from '../library/rows.js';
 
 /** @import {Play} from '../../types.js' */
 /** @import {PlayStats as Stats, TopRow as Top} from '../../wire.js' */

@@ -3,10 +3,10 @@
 import { h, heading, iconButton, link } from '../../ui/dom.js';
 import { dateTime } from '../../ui/format.js';
 import { empty } from '../../ui/states.js';
-import { libraryTabs } from './browse.js';
-import { hero } from './item.js';
-import { loadMixes, mixRow } from './mix-shelf.js';
-import { card, openMenu, songRow } from './rows.js';
+import { libraryTabs } from '../library/browse.js';
+import { hero } from '../library/item.js';
+import { loadMixes, mixRow } from '../library/mix-shelf.js';
+import { card, openMenu, songRow } from '../library/rows.js';
 
 /** One mix, or without an id all of them. @param {import('../../types.js').Context} context */
 export async function mixView({ id }) {

@@ -9,7 +9,7 @@ import { counted } from '../../ui/format.js';
 import { ask, field } from '../../ui/forms.js';
 import { attempt, dialog, toast } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
-import { pathOf } from './rows.js';
+import { pathOf } from '../library/rows.js';
 
 /** @import {Row} from '../../types.js' */
 

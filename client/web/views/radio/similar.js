@@ -8,7 +8,7 @@ import { visit } from '../../state/visit.js';
 import { button, h, heading, iconButton, link, section } from '../../ui/dom.js';
 import { attempt } from '../../ui/overlays.js';
 import { empty } from '../../ui/states.js';
-import { pathOf, shelf, songRow } from './rows.js';
+import { pathOf, shelf, songRow } from '../library/rows.js';
 
 /** @import {Row} from '../../types.js' */
 /** @import {SimilarReply as Similar} from '../../wire.js' */

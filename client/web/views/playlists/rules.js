@@ -2,7 +2,7 @@
 
 /** @import {Row} from '../../types.js' */
 /** @import {SmartRule, SmartRules} from '../../wire.js' */
-/** @import {Arrangement} from './arrangement.js' */
+/** @import {Arrangement} from '../library/arrangement.js' */
 
 /** @typedef {'text' | 'number' | 'date' | 'flag'} Kind */
 
