@@ -11,13 +11,14 @@ use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 use futures_util::FutureExt;
 use jam_cli::{Program, is_json_asked_for};
+use jam_commands::common::run::Context;
+use jam_commands::{downloads, queue};
+use jam_listener::error::Failure;
+use jam_listener::options::value_sources::ValueSources;
+use jam_listener::options::{Options, complete, config_file, double_click, with_plain_offsets};
 use jam_proto::error_code::ErrorCode;
 
-use crate::commands::{JamCommand, downloads, queue};
-use crate::common::run::Context;
-use crate::error::Failure;
-use crate::options::value_sources::ValueSources;
-use crate::options::{Options, complete, config_file, double_click, with_plain_offsets};
+use crate::commands::JamCommand;
 
 /// Listen to the same music at the same instant, on servers you own.
 #[derive(Parser)]

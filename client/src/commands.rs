@@ -1,32 +1,15 @@
 //! The commands of `jam`. Each is a struct of arguments that implements
-//! [`Run`](crate::common::run::Run), in the folder of its feature.
+//! [`Run`](jam_commands::common::run::Run), in the folder of its feature in `jam-commands` or
+//! `jam-hosting`.
 //!
 //! A line of the table below gives a command's name, its struct, and its group and position in
 //! `jam --help`. The manual page and the shell's completions list them in the order of the lines.
 
-mod bridge;
-pub(crate) mod calibrate;
-pub(crate) mod cluster;
-pub(crate) mod downloads;
-mod host;
-mod library;
-mod live;
-mod party;
-pub(crate) mod people;
-pub(crate) mod playback;
-mod playlists;
-mod plays;
-mod podcasts;
-pub(crate) mod queue;
-mod recommendations;
-pub(crate) mod rooms;
-mod schedules;
-mod scrobbling;
-pub(crate) mod shell;
-pub(crate) mod speakers;
-mod stations;
 pub(crate) mod table;
-mod wishes;
+
+// With these, a new feature needs only its line in the table.
+use jam_commands::*;
+use jam_hosting::*;
 
 use self::table::commands;
 

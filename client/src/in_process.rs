@@ -6,12 +6,12 @@
 use std::sync::Arc;
 
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::print::output::Output;
+use jam_listener::surroundings::Simulated;
 use jam_world::World;
 
 use crate::command_line;
-use crate::error::Failure;
-use crate::print::output::Output;
-use crate::surroundings::Simulated;
 
 /// One run of `jam`. Its output can be read while it runs.
 #[derive(Clone)]

@@ -33,59 +33,52 @@
 //! # }
 //! ```
 //!
+//! # Crates
+//!
+//! This crate has the wiring and the released paths. The parts are in internal crates, each of
+//! which depends only on those below it.
+//!
+//! | Crate | Job |
+//! | --- | --- |
+//! | `jam-hosting` | `jam host`, `jam cluster` and `jam bridge` |
+//! | `jam-commands` | The other commands, by feature, and what they share |
+//! | `jam-screen` | A player in a terminal: the full screen, and lines |
+//! | `jam-listener` | The listener, its connections and songs, the options, printing and errors |
+//!
 //! # Layers
 //!
 //! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
 //!
 //! | Layer | Job |
 //! | --- | --- |
-//! | `compat` | The released paths, and the released command line types as adapters |
+//! | `compat` | The older released paths, and the released command line types as adapters |
+//! | `exports` | The released items of `jam-listener`, under their released paths |
+//! | `audio` | The released items of `jam-audio` |
 //! | `in_process` | Runs commands inside a test |
 //! | `command_line` | Reads a command line, prints help, and runs the command |
-//! | `commands` | Each command with its arguments and its action, by feature |
-//! | `common` | What the commands share: reading and editing a room, the catalog, request ids |
-//! | `join` | The terminal of `jam join` |
-//! | `options` | The global options, the config file, and the login and room that they lead to |
-//! | `listener` | Follows a room and its clock, and drives the player |
-//! | `offline` | Encrypted downloads, their lease and their plays |
-//! | `songs` | Uploads, downloads and the cache |
-//! | `audio` | Decoding, mixing and sound devices |
-//! | `net` | Connections to nodes, sessions and logins |
-//! | `print` | What `jam` prints: text, JSON, templates and its log |
-//! | `held_file` | Locked files by which running players know of each other |
-//! | `error` | Failures and exit codes |
-//! | `surroundings` | The machine and the standard streams of a command |
+//! | `commands` | The table of commands |
 
 pub mod audio;
 mod command_line;
 mod commands;
-mod common;
 mod compat;
-pub mod error;
-mod held_file;
+mod exports;
 #[doc(hidden)]
 pub mod in_process;
-mod join;
-pub mod listener;
-pub mod net;
-mod offline;
-mod options;
-pub mod print;
-pub mod songs;
-mod surroundings;
 
 pub use compat::cli;
 #[doc(hidden)]
 pub use compat::*;
+pub use exports::*;
 
 use std::process::ExitCode;
 
 use command_line::Unread;
-use error::Failure;
 use jam_cli::is_json_asked_for;
-use options::double_click;
-use print::log;
-use print::output::{self, Output};
+use jam_listener::error::Failure;
+use jam_listener::options::double_click;
+use jam_listener::print::log;
+use jam_listener::print::output::{self, Output};
 
 /// The `jam` command: reads the command line, does what it says, and returns the exit code. `commit`: what it was built from.
 pub fn run(commit: Option<&'static str>) -> ExitCode {

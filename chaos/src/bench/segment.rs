@@ -4,7 +4,7 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use anyhow::Context;
-use jam_client::songs;
+use jam_listener::songs;
 use jam_media::Limits;
 use jam_proto::limits::SONG_SECS_MAX;
 use serde_json::json;

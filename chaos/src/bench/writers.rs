@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use futures_util::future::{join_all, try_join_all};
-use jam_client::error::Failure;
-use jam_client::net::connection::{ClusterConnection, Dialer};
 use jam_link::{Addresses, Bearer};
+use jam_listener::error::Failure;
+use jam_listener::net::connection::{ClusterConnection, Dialer};
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::command::Kind;
 use jam_proto::wire::v1::{Command, CreateRoom, OpenSessionRequest, RenameRoom, SubmitRequest};

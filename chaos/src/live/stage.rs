@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
-use jam_client::audio::clocks::ClockPair;
+use jam_audio::clocks::ClockPair;
 use jam_cluster::server::STRANGERS_PER_ADDRESS;
 use jam_proto::ids::RoomCode;
 use jam_world::World;

@@ -21,7 +21,7 @@ impl FormatTime for Simulated {
 pub fn start(time: Arc<Time>) {
     let moved = [
         crate::compat::MOVED_LOG_TARGETS,
-        jam_client::MOVED_LOG_TARGETS,
+        jam_listener::compat::MOVED_LOG_TARGETS,
         jam_cluster::MOVED_LOG_TARGETS,
     ]
     .concat();

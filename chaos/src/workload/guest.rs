@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use jam_client::error::Failure;
-use jam_client::net::connection::{ClusterConnection, Credential, Dialer};
-use jam_client::net::login::{Login, Reach, Saved};
+use jam_listener::error::Failure;
+use jam_listener::net::connection::{ClusterConnection, Credential, Dialer};
+use jam_listener::net::login::{Login, Reach, Saved};
 use jam_proto::ids::RoomCode;
 use jam_proto::people::secrets::RefreshToken;
 use jam_proto::people::{Purpose, Role};

@@ -7,10 +7,10 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use jam_client::error::Failure;
-use jam_client::net::connection::{ClusterConnection, Dialer};
-use jam_client::net::session::{Asked, Session};
 use jam_link::{Address, Bearer};
+use jam_listener::error::Failure;
+use jam_listener::net::connection::{ClusterConnection, Dialer};
+use jam_listener::net::session::{Asked, Session};
 use jam_proto::ids::RoomCode;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1 as wire;

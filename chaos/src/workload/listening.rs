@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join;
-use jam_client::net::connection::nodes::NodeDirectory;
-use jam_client::net::connection::{Credential, Dialer, NodeClient};
-use jam_client::net::login::{Login, Reach, Saved};
 use jam_link::{Address, Bearer};
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::net::connection::{Credential, Dialer, NodeClient};
+use jam_listener::net::login::{Login, Reach, Saved};
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::event::Repeat;
 use jam_proto::ids::{EntryId, RoomCode, SessionId, TrackId};

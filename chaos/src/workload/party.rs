@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use jam_client::net::connection::{ClusterConnection, Dialer};
 use jam_link::{Address, Bearer};
+use jam_listener::net::connection::{ClusterConnection, Dialer};
 use jam_proto::author::Author;
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::error_code::{ErrorCode, ErrorKind};

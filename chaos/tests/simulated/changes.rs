@@ -4,14 +4,14 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
+use jam_audio::{
+    ClockStanding, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, SampleSource, Sink,
+    SongSource, Trims, VIRTUAL_RATE, VirtualSpec,
+};
 use jam_chaos::history::seed::Stream;
 use jam_chaos::history::{Sound as Heard, Stretch};
 use jam_chaos::sound::coded_pcm::song;
 use jam_chaos::workload::coded_listener::{CodedListener, Known};
-use jam_client::audio::{
-    ClockStanding, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, SampleSource, Sink,
-    SongSource, Trims, VIRTUAL_RATE, VirtualSpec,
-};
 use jam_proto::event::{Entry, Event, EventKind, Song};
 use jam_proto::ids::{EntryId, Revision, RoomCode, TrackId};
 use jam_proto::loudness::Gain;

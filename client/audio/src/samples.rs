@@ -1,4 +1,4 @@
-//! Loops over samples for `jam-client`, which debug builds do not optimise.
+//! Loops over samples for the client's other crates, which debug builds do not optimise.
 
 use crate::ring::CHANNELS;
 

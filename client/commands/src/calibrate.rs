@@ -13,6 +13,18 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use clap::Args;
 use cpal::traits::DeviceTrait;
+use jam_audio::{
+    AudioError, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, Trims, find_output,
+    open_host,
+};
+use jam_listener::error::Failure;
+use jam_listener::listener::clock::{Clock, ClockConfig};
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::net::news::{News, Reporter};
+use jam_listener::options::Options;
+use jam_listener::options::player_args::trim;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::time::{Flicks, SharedTime};
 use serde_json::json;
@@ -21,19 +33,7 @@ use tokio::time::{Instant, sleep};
 
 use self::clicks::Clicks;
 use self::microphone::{LISTEN_S, Microphone, NotHeard};
-use crate::audio::{
-    AudioError, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, Trims, find_output,
-    open_host,
-};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::listener::clock::{Clock, ClockConfig};
-use crate::net::connection::nodes::NodeDirectory;
-use crate::net::news::{News, Reporter};
-use crate::options::Options;
-use crate::options::player_args::trim;
-use crate::print::output::Output;
-use crate::print::text;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Until the clicks are in place.
@@ -267,8 +267,9 @@ async fn first_time(
 
 #[cfg(test)]
 mod tests {
+    use jam_listener::net::news::Unheard;
+
     use super::*;
-    use crate::net::news::Unheard;
 
     #[tokio::test]
     async fn whoever_waits_in_vain_for_a_clock_is_told_why() {

@@ -1,24 +1,24 @@
 //! What the commands share.
 
-pub(crate) mod add_items;
+pub mod add_items;
 pub(crate) mod catalog;
 pub(crate) mod decade;
-pub(crate) mod edit;
+pub mod edit;
 pub(crate) mod file_failures;
-pub(crate) mod hosted;
+pub mod hosted;
 pub(crate) mod locations;
-pub(crate) mod look;
+pub mod look;
 pub(crate) mod once;
-pub(crate) mod order;
+pub mod order;
 pub(crate) mod order_editor;
-pub(crate) mod preparation;
+pub mod preparation;
 pub(crate) mod progress;
 pub(crate) mod prompt;
 pub(crate) mod remarks;
-pub(crate) mod room_hint;
+pub mod room_hint;
 pub(crate) mod room_library;
-pub(crate) mod run;
+pub mod run;
 pub(crate) mod stations;
 pub(crate) mod table;
-pub(crate) mod values;
-pub(crate) mod view;
+pub mod values;
+pub mod view;

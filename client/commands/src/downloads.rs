@@ -1,30 +1,31 @@
 //! `jam downloads`, and what it shares with `jam download` and `jam listen --offline`.
 
-pub(super) mod listen;
-pub(super) mod update;
+pub(crate) mod listen;
+pub mod update;
 
 use std::convert::Infallible;
 use std::fs::{File, TryLockError};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::offline::ledger::Ledger;
+use jam_listener::offline::lists::{List, Lists};
+use jam_listener::offline::store::Store;
+use jam_listener::options::Options;
+use jam_listener::print::dates::day;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::LeaseRequest;
 use jam_proto::wire::v1::offline_client::OfflineClient;
+use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::net::connection::ClusterConnection;
-use crate::offline::ledger::Ledger;
-use crate::offline::lists::{List, Lists};
-use crate::offline::store::Store;
-use crate::options::Options;
-use crate::print::dates::day;
-use crate::print::text;
-pub(super) use listen::listen;
+
+pub(crate) use listen::listen;
 
 const NONE: &str = "you have no downloads here; `jam download likes` makes one, and --servers finds those from another cluster";
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -37,9 +38,9 @@ const DAY_SECS: u32 = 24 * 3600;
 #[command(
     after_help = "Examples:\n  jam downloads\n  jam downloads remove \"Road trip\"\n  jam downloads lease 90d"
 )]
-pub(crate) struct DownloadsArgs {
+pub struct DownloadsArgs {
     #[command(subcommand)]
-    pub verb: Option<DownloadsVerb>,
+    pub(crate) verb: Option<DownloadsVerb>,
 }
 
 #[derive(Subcommand, Debug)]
@@ -88,7 +89,7 @@ impl Run for DownloadsArgs {
 }
 
 /// Runs beside every command.
-pub(crate) async fn keep_renewing(typed: &Options) -> Infallible {
+pub async fn keep_renewing(typed: &Options) -> Infallible {
     loop {
         sleep(RENEW_INTERVAL).await;
         check_in(typed).await;
@@ -96,7 +97,7 @@ pub(crate) async fn keep_renewing(typed: &Options) -> Infallible {
 }
 
 /// Contacts the cluster if there are downloads.
-pub(crate) async fn check_in(typed: &Options) {
+pub async fn check_in(typed: &Options) {
     let options = typed.logged_in();
     if matches!(options.downloads(), Ok(Some(_))) {
         try_contact(&options).await;

@@ -1,29 +1,29 @@
 //! `jam library`, and the commands that search and list the library.
 
-pub(super) mod browse;
+pub mod browse;
 mod keep;
-pub(super) mod lyrics;
+pub mod lyrics;
 mod manage;
-pub(super) mod regions;
-pub(super) mod search;
+pub mod regions;
+pub mod search;
 mod status;
 mod stop;
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use jam_listener::error::Failure;
+use jam_screen::commands::JobKind;
 
 use self::browse::ListArgs;
 use self::manage::SourceArgs;
 use crate::common::run::{Context, Run};
 use crate::common::values;
-use crate::error::Failure;
-use crate::join::JobKind;
 
 /// Inspect, scan and change the library
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam library status")]
-pub(crate) struct LibraryArgs {
+pub struct LibraryArgs {
     #[command(subcommand)]
     verb: LibraryVerb,
 }

@@ -1,6 +1,6 @@
 //! `jam live`: sends a pipe, a FIFO or a capture device into a room, or has the cluster fetch a station.
 
-pub(super) mod args;
+pub mod args;
 mod follow;
 mod push;
 mod send;
@@ -8,6 +8,11 @@ mod source;
 
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::live::chunk::number_at;
@@ -15,6 +20,7 @@ use jam_proto::live::{Change, Kind, NAME_BYTES_MAX};
 use jam_proto::wire::v1::live_chunks_client::LiveChunksClient;
 use jam_proto::wire::v1::live_client::LiveClient;
 use jam_proto::wire::v1::{EndLiveRequest, FetchChunksRequest, StartLiveRequest};
+use jam_screen::signals::EndSignals;
 use jam_sender::Sender;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
@@ -27,12 +33,6 @@ use self::source::Source;
 use crate::common::once;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::signals::EndSignals;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// How long `jam live URL` waits to tell whether the station plays.
 const STATION_TIMEOUT: Duration = Duration::from_secs(12);

@@ -1,15 +1,14 @@
 //! The commands for the end of a party.
 
-pub(super) mod last_song;
-pub(super) mod recap;
+pub mod last_song;
+pub mod recap;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::text;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::party_client::PartyClient;
-
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::text;
 
 /// After a party, `jam listen` makes the personal room the default.
 const OTHER_ROOM: &str = "name another room of `jam rooms`";

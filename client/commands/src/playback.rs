@@ -1,10 +1,10 @@
 //! The commands that control a room's music.
 
-pub(crate) mod back;
-pub(crate) mod pause;
-pub(crate) mod play;
-pub(crate) mod repeat;
-pub(crate) mod seek;
-pub(crate) mod skip;
-pub(crate) mod toggle;
-pub(crate) mod vote;
+pub mod back;
+pub mod pause;
+pub mod play;
+pub mod repeat;
+pub mod seek;
+pub mod skip;
+pub mod toggle;
+pub mod vote;

@@ -2,11 +2,11 @@
 
 mod args;
 mod edit;
-pub(super) mod follow;
+pub mod follow;
 mod import;
-pub(super) mod like;
-pub(super) mod likes;
-pub(super) mod moving;
+pub mod like;
+pub mod likes;
+pub mod moving;
 mod names;
 mod reimport;
 mod rules;
@@ -16,14 +16,14 @@ mod smart;
 mod trash;
 
 use clap::Args;
+use jam_listener::error::Failure;
 use jam_proto::wire::v1::ChangePlaylistRequest;
+use jam_screen::commands::JobKind;
 
 use self::args::{Page, PlaylistVerb, Which};
 use self::service::Service;
-pub(super) use self::show::add_to_export;
+pub(crate) use self::show::add_to_export;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
 
 /// List, create, edit, share, import and play playlists
 #[derive(Args, Debug)]
@@ -31,7 +31,7 @@ use crate::join::JobKind;
     alias = "playlists",
     after_help = "Examples:\n  jam playlist create \"Road trip\"\n  jam playlist add road blue monday\n  jam playlist play road --shuffle"
 )]
-pub(crate) struct PlaylistArgs {
+pub struct PlaylistArgs {
     #[command(subcommand)]
     verb: Option<PlaylistVerb>,
 }

@@ -1,27 +1,26 @@
 //! The commands that show what people have heard, and the plays in `jam me export`.
 
-pub(super) mod friends;
+pub mod friends;
 mod period;
-pub(super) mod privacy;
-pub(super) mod recent;
-pub(super) mod report;
-pub(super) mod stats;
+pub mod privacy;
+pub mod recent;
+pub mod report;
+pub mod stats;
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::{speakers, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{self as wire, Row};
 use serde_json::{Value, json};
 
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::{speakers, text};
-
-pub(super) const NO_PLAYS: &str = "there are no plays; a song counts once it was heard for 30 s";
+pub(crate) const NO_PLAYS: &str = "there are no plays; a song counts once it was heard for 30 s";
 
 /// Adds the settings, the plays and the speakers. An older cluster has none.
-pub(in crate::commands) async fn export(options: &Options, all: &mut Value) -> Result<(), Failure> {
+pub(crate) async fn export(options: &Options, all: &mut Value) -> Result<(), Failure> {
     let (mut cluster, user) = (options.find().await?, options.user()?);
     let asked = wire::PrivacyRequest { user: user.clone(), ..Default::default() };
     all["privacy"] = match cluster
@@ -55,7 +54,7 @@ pub(in crate::commands) async fn export(options: &Options, all: &mut Value) -> R
 }
 
 /// With the code of the room that the command line names; empty if it names none.
-pub(super) async fn connect(
+pub(crate) async fn connect(
     options: &Options,
     room: Option<String>,
 ) -> Result<(ClusterConnection, String), Failure> {
@@ -66,7 +65,7 @@ pub(super) async fn connect(
     Ok((target.cluster, target.room.to_string()))
 }
 
-pub(super) fn remark_months(output: Output, months: &[String]) {
+pub(crate) fn remark_months(output: Output, months: &[String]) {
     if !months.is_empty() {
         let months = text::clean(&months.join(", "));
         output.remark(&format!(
@@ -75,7 +74,7 @@ pub(super) fn remark_months(output: Output, months: &[String]) {
     }
 }
 
-pub(super) fn with_months(mut object: Value, months: &[String]) -> Value {
+pub(crate) fn with_months(mut object: Value, months: &[String]) -> Value {
     object["monthly_counts"] = json!(months);
     object
 }

@@ -1,6 +1,6 @@
 //! `jam podcast`. Subscriptions and their URLs stay on this machine; the cluster gets audio, titles, notes and chapters.
 
-pub(super) mod args;
+pub mod args;
 mod backup;
 mod books;
 mod elsewhere;
@@ -15,18 +15,18 @@ mod store;
 mod transfer;
 
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 
 use self::args::{PodcastArgs, PodcastVerb};
-pub(super) use self::backup::Subscriptions;
-pub(super) use self::feeds::keep_refreshing;
-pub(super) use self::search::Episodes;
+pub use self::backup::Subscriptions;
+pub use self::feeds::keep_refreshing;
+pub(crate) use self::search::Episodes;
 use self::service::Service;
-pub(super) use self::store::Store;
+pub(crate) use self::store::Store;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
 
 impl Run for PodcastArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
@@ -92,7 +92,7 @@ impl Run for PodcastArgs {
 }
 
 /// Adds the user's episodes and positions to `jam me export`. Older nodes have neither.
-pub(super) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
+pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
     let mut service = Service::open(options, options.output(), Vec::new()).await?;
     if service.cluster.status().level >= jam_proto::level::FeatureLevel::LIBRARY.0 {
         let mut own = service.list("").await?.episodes;

@@ -1,32 +1,32 @@
 //! The commands that show and edit a room's queue.
 
-pub(crate) mod add;
-pub(crate) mod clear;
-pub(crate) mod export;
-pub(crate) mod history;
-pub(crate) mod list;
+pub mod add;
+pub mod clear;
+pub mod export;
+pub mod history;
+pub mod list;
 mod listing;
-pub(crate) mod move_row;
-pub(crate) mod note;
-pub(crate) mod remove;
-pub(crate) mod shuffle;
+pub mod move_row;
+pub mod note;
+pub mod remove;
+pub mod shuffle;
 mod titles;
-pub(super) mod upvote;
+pub mod upvote;
 
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::text;
 use jam_proto::ids::EntryId;
 use tokio::runtime::Builder;
 use tokio::time::timeout;
 
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::text;
 
 /// The queue of the default room, each song with its number, if the cluster tells it in time. For a shell's completions.
-pub(crate) fn queue_within(options: &Options, limit: Duration) -> Option<Vec<(EntryId, String)>> {
+pub fn queue_within(options: &Options, limit: Duration) -> Option<Vec<(EntryId, String)>> {
     let runtime = Builder::new_current_thread().enable_all().build().ok()?;
     let looking = async {
         let view = View::of(&mut Target::find(&options.logged_in(), None).await?).await?;

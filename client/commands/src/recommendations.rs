@@ -1,9 +1,13 @@
 //! The commands that recommend music.
 
-pub(super) mod mix;
-pub(super) mod radio;
-pub(super) mod similar;
+pub mod mix;
+pub mod radio;
+pub mod similar;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::{rows, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::radio_client::RadioClient;
@@ -11,13 +15,9 @@ use jam_proto::wire::v1::{MixList, MixesRequest};
 use serde_json::{Value, json};
 
 use crate::common::catalog::{Catalog, is_id};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::{rows, text};
 
 /// Adds the user's stored mixes and skips to `jam me export`.
-pub(super) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
+pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
     match mixes(options, "", true).await {
         Ok(list) => {
             all["mixes"] = json!(list.mixes);

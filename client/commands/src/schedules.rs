@@ -1,22 +1,22 @@
 //! The commands with which a room's owner sets things up in advance.
 
-pub(super) mod announce;
+pub mod announce;
 mod show;
-pub(super) mod times;
-pub(super) mod wall;
+pub mod times;
+pub mod wall;
 
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::schedule_client::ScheduleClient;
 use tokio::time::timeout;
 
 use crate::common::once;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
 
 const PEEK_TIMEOUT: Duration = Duration::from_secs(2);
 

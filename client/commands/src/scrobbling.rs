@@ -4,6 +4,10 @@ use std::io::{IsTerminal, Read, stdin};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::print::{dates, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::scrobbling_client::ScrobblingClient;
 use jam_proto::wire::v1::{self as wire, AddScrobblerRequest, Scrobbler, ScrobblerList};
@@ -13,10 +17,6 @@ use tokio::time::{Instant, sleep};
 use crate::common::once;
 use crate::common::prompt::confirm;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::print::{dates, text};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
 const APPROVAL_TIMEOUT: Duration = Duration::from_secs(600);
@@ -28,9 +28,9 @@ const HISTORY_OFF: &str =
 /// Send your plays to ListenBrainz or Last.fm
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam scrobble connect listenbrainz\n  jam scrobble")]
-pub(crate) struct ScrobbleArgs {
+pub struct ScrobbleArgs {
     #[command(subcommand)]
-    pub verb: Option<ScrobbleVerb>,
+    pub(crate) verb: Option<ScrobbleVerb>,
 }
 
 #[derive(Subcommand, Debug)]

@@ -1,9 +1,9 @@
 //! What `jam` tells the shell around it.
 
-pub(crate) mod completions;
-pub(crate) mod man;
+pub mod completions;
+pub mod man;
 
-use crate::error::Failure;
+use jam_listener::error::Failure;
 
 fn unwritten(error: std::io::Error) -> Failure {
     Failure::local("can't print it", error)

@@ -1,33 +1,33 @@
 //! `jam speakers`, and the commands that start and control players.
 
-pub(super) mod here;
-pub(crate) mod join;
+pub mod here;
+pub mod join;
 mod list;
-pub(super) mod listen;
-pub(crate) mod outputs;
+pub mod listen;
+pub mod outputs;
 mod player;
 mod sharing;
-pub(super) mod volume;
+pub mod volume;
 
 use clap::{Args, Subcommand};
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::{speakers, text};
 use jam_proto::wire::v1 as wire;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use self::list::{adjust, connect, is_same, named, print};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::print::{speakers, text};
 
 /// List and share your speakers, and see which of them are playing
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam speakers\n  jam speakers stop kitchen\n  jam speakers share kitchen ben\n  jam speakers cap 2"
 )]
-pub(crate) struct SpeakersArgs {
+pub struct SpeakersArgs {
     #[command(subcommand)]
-    pub verb: Option<SpeakersVerb>,
+    pub(crate) verb: Option<SpeakersVerb>,
 }
 
 #[derive(Subcommand, Debug)]

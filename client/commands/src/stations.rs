@@ -9,21 +9,21 @@ use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand};
 use jam_fetch::Url;
 use jam_files::location::is_web_address;
+use jam_listener::error::{Failure, malformed};
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::stations_client::StationsClient;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use crate::common::once;
 use crate::common::run::{Context, Run};
 use crate::common::stations::{best, is_named, label, matching, play, unknown};
-use crate::error::{Failure, malformed};
-use crate::join::JobKind;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// In base64, so much fits into one request.
 const FILE_BYTES_MAX: usize = 45 << 10;
@@ -34,9 +34,9 @@ const FILE_BYTES_MAX: usize = 45 << 10;
     alias = "stations",
     after_help = "Examples:\n  jam station add https://radio.example/jazz.mp3\n  jam station add stations.pls\n  jam station play jazz"
 )]
-pub(crate) struct StationArgs {
+pub struct StationArgs {
     #[command(subcommand)]
-    pub verb: Option<StationVerb>,
+    pub(crate) verb: Option<StationVerb>,
 }
 
 #[derive(Subcommand, Debug)]

@@ -1,28 +1,28 @@
 //! `jam wishes`. Only wishes that were printed are removed, so none is lost unread.
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::print::output::unwritten;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::party_client::PartyClient;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use crate::common::once;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::print::output::unwritten;
-use crate::print::text;
 
 /// List or clear the songs that your guests have wished for
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam wishes\n  jam wishes --remove 3\n  jam wishes --clear")]
-pub(crate) struct WishesArgs {
+pub struct WishesArgs {
     /// Remove the wishes with these numbers
     #[arg(long, value_name = "NUMBER", num_args = 1..)]
-    pub remove: Vec<u64>,
+    pub(crate) remove: Vec<u64>,
     /// List all wishes, and remove them
     #[arg(long, conflicts_with = "remove")]
-    pub clear: bool,
+    pub(crate) clear: bool,
 }
 
 impl Run for WishesArgs {

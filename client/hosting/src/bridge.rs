@@ -2,7 +2,7 @@
 //!
 //! In its own room it takes no part in hand-offs and records no plays. With an account it is also a house speaker.
 
-pub(super) mod args;
+pub mod args;
 mod devices;
 mod events;
 mod house;
@@ -13,35 +13,36 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
+use jam_audio::{OutputSpec, PlayerConfig, Sink, Trims, VirtualSpec};
 use jam_bridge::{Bridge, State, Status};
+use jam_commands::common::run::{Context, Run};
+use jam_commands::common::view::View;
+use jam_commands::people;
+use jam_listener::error::Failure;
+use jam_listener::listener::bridge_link::{BridgeLink, explain};
+use jam_listener::listener::speaker::standby::{Assignment, Standby};
+use jam_listener::listener::{Listener, ListenerConfig, ListenerSnapshot, Relay};
+use jam_listener::options::player_args::chosen_cache_mb;
+use jam_listener::options::target::Target;
+use jam_listener::options::{Options, RoomArg};
+use jam_listener::print::output::Output;
+use jam_listener::print::playing::Caption;
+use jam_listener::print::text;
+use jam_listener::songs::disk::{CacheLimit, DiskCache};
 use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, device_label};
 use jam_proto::live::DELAY_MS_MIN;
 use jam_proto::playing::{Playing, Sound};
 use jam_proto::room::Room;
+use jam_screen::commands::JobKind;
+use jam_screen::expelled;
+use jam_screen::signals::EndSignals;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use self::args::{BridgeArgs, BridgeDeviceVerb, BridgeFlags, BridgeVerb};
 use self::house::HouseBridge;
-use super::people;
-use crate::audio::{OutputSpec, PlayerConfig, Sink, Trims, VirtualSpec};
-use crate::common::run::{Context, Run};
-use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::signals::EndSignals;
-use crate::join::{JobKind, expelled};
-use crate::listener::bridge_link::{BridgeLink, explain};
-use crate::listener::speaker::standby::{Assignment, Standby};
-use crate::listener::{Listener, ListenerConfig, ListenerSnapshot, Relay};
-use crate::options::player_args::chosen_cache_mb;
-use crate::options::target::Target;
-use crate::options::{Options, RoomArg};
-use crate::print::output::Output;
-use crate::print::playing::Caption;
-use crate::print::text;
-use crate::songs::disk::{CacheLimit, DiskCache};
 
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -97,7 +98,7 @@ async fn find_room(typed: &Options, mut room: RoomArg) -> Result<(Options, Targe
 }
 
 /// Bridges the room until `stop`, or until the user may no longer hear it. Dropping the future closes all streams too.
-pub(super) async fn serve(
+pub(crate) async fn serve(
     options: &Options,
     mut target: Target,
     flags: &BridgeFlags,

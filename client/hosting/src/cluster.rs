@@ -1,31 +1,31 @@
 //! `jam cluster`: for operators.
 
-pub(crate) mod args;
-pub(crate) mod backup;
-pub(crate) mod certs;
+pub mod args;
+pub mod backup;
+pub mod certs;
 mod check;
-pub(super) mod download;
+pub(crate) mod download;
 mod invite;
 mod level;
-pub(super) mod members;
-pub(super) mod party;
-pub(super) mod recover;
+pub(crate) mod members;
+pub(crate) mod party;
+pub(crate) mod recover;
 mod settings;
 mod status;
 mod survey;
 
+use jam_commands::common::look::unanswered;
+use jam_commands::common::run::{Context, Run};
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::ids::TrackId;
 use jam_proto::wire::v1 as wire;
+use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 
 use self::args::{ClusterArgs, ClusterVerb};
-use crate::common::look::unanswered;
-use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::net::connection::ClusterConnection;
-use crate::print::output::Output;
-use crate::print::text;
 
 impl Run for ClusterArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {

@@ -4,7 +4,7 @@
 //! the same command resumes after a crash at any point.
 
 mod account;
-pub(super) mod args;
+pub mod args;
 mod backup_thread;
 mod backups;
 mod banner;
@@ -39,18 +39,19 @@ mod swap;
 mod takeover;
 mod watch;
 
+use jam_audio::OutputSpec;
+use jam_commands::common::run::{Context, Run};
+use jam_listener::error::Failure;
+use jam_listener::options::{Options, hosts};
+use jam_screen::commands::Commands;
+use jam_screen::signals::EndSignals;
+
 use self::args::HostArgs;
 use self::folder::{Folder, LastRun};
 use self::last_backup::LastBackup;
 use self::node::Node;
 use self::player::{Player, Stop};
 use self::sources::Sources;
-use crate::audio::OutputSpec;
-use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::Commands;
-use crate::join::signals::EndSignals;
-use crate::options::{Options, hosts};
 
 impl Run for HostArgs {
     async fn run(mut self, context: Context<'_>) -> Result<(), Failure> {

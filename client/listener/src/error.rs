@@ -4,10 +4,11 @@
 //! applied or may still be, exit 3): a script may do the first again in its own way, the second only by
 //! running the same command again, and one whose session was closed (`unknown_session_expired`) only after a look.
 
-pub(crate) mod call_error;
+pub mod call_error;
 
 use std::fmt;
 
+use jam_backup::{BackupError, Flaw};
 use jam_proto::command::Rejection;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::InvalidName;
@@ -139,6 +140,24 @@ impl From<InvalidName> for Failure {
     /// For what a person typed.
     fn from(invalid: InvalidName) -> Self {
         Self::Usage(invalid.to_string())
+    }
+}
+
+impl From<BackupError> for Failure {
+    fn from(error: BackupError) -> Self {
+        let code = match &error {
+            BackupError::File { flaw: Flaw::Io(cause), .. }
+                if cause.kind() == std::io::ErrorKind::InvalidData =>
+            {
+                ErrorCode::BackupUnusable
+            }
+            BackupError::File { flaw: Flaw::Io(_) | Flaw::Store(_) | Flaw::Absent, .. }
+            | BackupError::InTheWay(_)
+            | BackupError::InUse(_)
+            | BackupError::NotEmpty(_) => ErrorCode::Local,
+            BackupError::File { .. } => ErrorCode::BackupUnusable,
+        };
+        Self::refused(code, error.to_string())
     }
 }
 

@@ -11,9 +11,9 @@ use jam_world::system::{self, is_locked};
 const NEW: &str = "new-";
 
 /// The file stays when this is dropped, until [`list`] finds it released.
-pub(crate) struct HeldFile {
+pub struct HeldFile {
     _lock: File,
-    pub name: String,
+    pub(crate) name: String,
 }
 
 /// The names of a folder's files.
@@ -24,7 +24,7 @@ pub(crate) struct Listed {
 }
 
 impl HeldFile {
-    pub fn create(folder: &Path, name: String) -> io::Result<Self> {
+    pub(crate) fn create(folder: &Path, name: String) -> io::Result<Self> {
         fs::create_dir_all(folder)?;
         let new = folder.join(format!("{NEW}{name}"));
         let file = File::create(&new)?;

@@ -8,21 +8,21 @@
 //! it also runs in a single thread and in simulated time.
 //!
 //! ```no_run
-//! # async fn listen(config: jam_client::listener::ListenerConfig) -> Result<(), jam_client::error::Failure> {
-//! let mut listener = jam_client::listener::Listener::start(config)?;
+//! # async fn listen(config: jam_listener::listener::ListenerConfig) -> Result<(), jam_listener::error::Failure> {
+//! let mut listener = jam_listener::listener::Listener::start(config)?;
 //! let refused = listener.run(|look, _news| println!("{:?}", look.status)).await;
 //! # Err(refused)
 //! # }
 //! ```
 
-pub(crate) mod bridge_link;
+pub mod bridge_link;
 pub mod clock;
 pub mod follow;
 mod live;
-pub(crate) mod output_claim;
+pub mod output_claim;
 pub mod plays;
-pub(crate) mod positions;
-pub(crate) mod reaction;
+pub mod positions;
+pub mod reaction;
 mod relay;
 mod retry;
 pub mod speaker;
@@ -35,6 +35,10 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Fuse};
+use jam_audio::live::StreamKey;
+use jam_audio::{
+    ClockView, Player, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus, SongSource,
+};
 use jam_link::Address;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
@@ -48,15 +52,12 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::audio::{
-    ClockView, Player, PlayerConfig, PlayerInputs, PlayerState, PlayerStatus, SongSource, StreamKey,
-};
 use crate::error::Failure;
 use crate::listener::clock::{Clock, ClockConfig, Commits};
 use crate::listener::follow::{FollowConfig, Followed, Follower, Way};
 use crate::listener::live::{LiveFetcher, RoomRelays};
 use crate::listener::output_claim::{Demand, OutputClaim};
-pub(crate) use crate::listener::relay::Relay;
+pub use crate::listener::relay::Relay;
 use crate::listener::wanted::wanted_tracks;
 use crate::net::connection::Dialer;
 use crate::net::connection::nodes::NodeDirectory;
@@ -113,9 +114,11 @@ pub struct Listener {
     news: mpsc::Receiver<News>,
     following: Fuse<BoxFuture<'static, Failure>>,
     tasks: JoinSet<()>,
-    pub(crate) relay: Option<Relay>,
+    #[doc(hidden)]
+    pub relay: Option<Relay>,
     /// `None`: it sounds whatever other players do.
-    pub(crate) claim: Option<OutputClaim>,
+    #[doc(hidden)]
+    pub claim: Option<OutputClaim>,
     /// What the room's list of listeners shows instead of the output's name.
     speaker_name: Option<String>,
 }
@@ -150,7 +153,8 @@ impl Listener {
     }
 
     /// As [`Self::start`], with nodes whose roles are already known.
-    pub(crate) fn start_with_directory(
+    #[doc(hidden)]
+    pub fn start_with_directory(
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
     ) -> Result<Self, Failure> {
@@ -158,7 +162,8 @@ impl Listener {
     }
 
     /// As [`Self::start_with_directory`]. If it `waits`, an output that is not there yet is no error.
-    pub(crate) fn start_with_output(
+    #[doc(hidden)]
+    pub fn start_with_output(
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
         waits: bool,
@@ -300,7 +305,8 @@ impl Listener {
     }
 
     /// Tells the claim on the output, if there is one, whether this listener has the sound. `takes` counts its hand-offs.
-    pub(crate) fn update_claim(&self, snapshot: &ListenerSnapshot, takes: u32) {
+    #[doc(hidden)]
+    pub fn update_claim(&self, snapshot: &ListenerSnapshot, takes: u32) {
         let Some(claim) = &self.claim else { return };
         let window = self.player.window();
         let has_sound = window.is_open() || snapshot.now.is_some_and(|now| now < window.until);
@@ -309,7 +315,8 @@ impl Listener {
     }
 
     /// What the chunks tell of the live sound that was wanted at the last [`Listener::look`].
-    pub(crate) fn live_details(&self) -> LiveDetails {
+    #[doc(hidden)]
+    pub fn live_details(&self) -> LiveDetails {
         let stream = *self.wanted_live.borrow();
         stream.map(|key| self.live.details(key)).unwrap_or_default()
     }

@@ -5,5 +5,5 @@ pub mod invite_link;
 pub mod login;
 pub(crate) mod met_by_tls;
 pub mod news;
-pub(crate) mod reachable;
+pub mod reachable;
 pub mod session;

@@ -9,9 +9,9 @@
 //! | `ledger` | The lease and the plays |
 //! | `songs/NAME.audio`, `songs/NAME.info` | A song, or its beginning, and what is known of it |
 
-pub(crate) mod fetch;
-pub(crate) mod ledger;
-pub(crate) mod lists;
+pub mod fetch;
+pub mod ledger;
+pub mod lists;
 mod sealed;
-pub(crate) mod source;
-pub(crate) mod store;
+pub mod source;
+pub mod store;

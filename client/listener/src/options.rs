@@ -2,29 +2,30 @@
 //! cluster, login and room they lead to.
 
 mod absent_party;
-pub(crate) mod complete;
-pub(crate) mod config_file;
-pub(crate) mod double_click;
+pub mod complete;
+pub mod config_file;
+pub mod double_click;
 mod downloads;
 mod entries;
 mod finding;
-pub(crate) mod hosts;
+pub mod hosts;
 pub(crate) mod known_rooms;
 mod logins;
 mod own_rooms;
-pub(crate) mod player_args;
+pub mod player_args;
 mod players;
 mod position;
-pub(crate) mod room_arg;
-pub(crate) mod target;
+pub mod room_arg;
+pub mod target;
 mod tls;
-pub(crate) mod value_sources;
+pub mod value_sources;
 
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use jam_audio::Trims;
 use jam_cli::time_span;
 use jam_link::{Address, Bearer, Detours};
 use jam_proto::author::Author;
@@ -32,15 +33,14 @@ use jam_proto::ids::check_user_name;
 use jam_world::system;
 
 use self::value_sources::ValueSources;
-use crate::audio::Trims;
 use crate::error::Failure;
 use crate::net::login::Login;
 use crate::print::output::Output;
 use crate::surroundings;
+
 pub use config_file::{Keys, ScreenTables, at_home};
 pub use entries::Entries;
-pub use position::SeekTo;
-pub(crate) use position::with_plain_offsets;
+pub use position::{SeekTo, with_plain_offsets};
 pub use room_arg::RoomArg;
 pub use tls::{Server, Servers, TlsArgs};
 
@@ -108,7 +108,8 @@ pub struct Options {
 
 impl Options {
     /// Notes whether `--room` stands on the command line.
-    pub(crate) fn with_sources(self, sources: &ValueSources) -> Self {
+    #[doc(hidden)]
+    pub fn with_sources(self, sources: &ValueSources) -> Self {
         Self { is_room_typed: sources.is_typed("default_room"), ..self }
     }
 
@@ -171,7 +172,8 @@ impl Options {
     }
 
     /// Only a person at a terminal sees what a guess has found.
-    pub(crate) fn may_guess(&self) -> bool {
+    #[doc(hidden)]
+    pub fn may_guess(&self) -> bool {
         !self.json && surroundings::is_stdout_terminal()
     }
 
@@ -207,11 +209,7 @@ impl Options {
 }
 
 /// The XDG base directory specification: an absolute variable, or a place below the home folder.
-pub(crate) fn home_folder(
-    variable: &str,
-    below_home: &str,
-    flag: &str,
-) -> Result<PathBuf, Failure> {
+pub fn home_folder(variable: &str, below_home: &str, flag: &str) -> Result<PathBuf, Failure> {
     system::jam_folder(variable, below_home).ok_or_else(|| {
         Failure::Usage(format!("neither HOME nor {variable} is set; pass {flag} DIR"))
     })

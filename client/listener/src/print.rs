@@ -1,16 +1,16 @@
 //! What `jam` prints: text, JSON, templates and its log.
 
-pub(crate) mod colour;
-pub(crate) mod dates;
-pub(crate) mod episodes;
+pub mod colour;
+pub mod dates;
+pub mod episodes;
 pub mod fields;
-pub(crate) mod live;
-pub(crate) mod log;
-pub(crate) mod lyrics;
-pub(crate) mod output;
-pub(crate) mod playing;
-pub(crate) mod rows;
-pub(crate) mod schedule;
-pub(crate) mod speakers;
+pub mod live;
+pub mod log;
+pub mod lyrics;
+pub mod output;
+pub mod playing;
+pub mod rows;
+pub mod schedule;
+pub mod speakers;
 pub mod template;
 pub mod text;

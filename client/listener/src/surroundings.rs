@@ -1,6 +1,6 @@
 //! The machine and the standard streams of the running command.
 //!
-//! They are those of the process, unless a test runs the command through [`crate::in_process`].
+//! They are those of the process, unless a test runs the command through `jam_client::in_process`.
 
 use std::io::{self, IsTerminal};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -12,8 +12,8 @@ tokio::task_local! {
 }
 
 /// What replaces the process's machine and streams.
-pub(crate) struct Simulated {
-    pub world: World,
+pub struct Simulated {
+    pub(crate) world: World,
     /// Whether standard output counts as a terminal. Standard input never does.
     has_terminal: bool,
     pub stdout: Buffer,
@@ -22,7 +22,7 @@ pub(crate) struct Simulated {
 
 /// The text that was written to a stream.
 #[derive(Default)]
-pub(crate) struct Buffer(Mutex<String>);
+pub struct Buffer(Mutex<String>);
 
 impl Simulated {
     pub fn new(world: World, has_terminal: bool) -> Arc<Self> {
@@ -53,15 +53,15 @@ impl Buffer {
 }
 
 /// Whether a test runs the calling command.
-pub(crate) fn is_simulated() -> bool {
+pub fn is_simulated() -> bool {
     Simulated::current().is_some()
 }
 
-pub(crate) fn is_stdin_terminal() -> bool {
+pub fn is_stdin_terminal() -> bool {
     !is_simulated() && io::stdin().is_terminal()
 }
 
-pub(crate) fn is_stdout_terminal() -> bool {
+pub fn is_stdout_terminal() -> bool {
     match Simulated::current() {
         Some(simulated) => simulated.has_terminal,
         None => io::stdout().is_terminal(),

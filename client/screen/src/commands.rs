@@ -5,11 +5,11 @@ use std::fmt;
 use std::path::PathBuf;
 
 use futures_util::future::LocalBoxFuture;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
 
-use super::controls::{Edit, Submit};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
+use crate::controls::{Edit, Submit};
 
 #[derive(Clone, Copy)]
 pub struct Commands {
@@ -49,7 +49,7 @@ pub struct Job {
     pub run: Start,
 }
 
-type Start = Box<dyn FnOnce(&Options) -> LocalBoxFuture<'_, Result<(), Failure>> + Send>;
+pub type Start = Box<dyn FnOnce(&Options) -> LocalBoxFuture<'_, Result<(), Failure>> + Send>;
 
 impl fmt::Debug for Job {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -5,15 +5,15 @@ use std::future::pending;
 use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
+use jam_listener::error::Failure;
+use jam_listener::listener::ListenerSnapshot;
 use jam_proto::command::Command;
 use jam_proto::ids::EntryId;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::SubmitReply;
 
-use super::keys::RoomKey;
-use crate::error::Failure;
-use crate::listener::ListenerSnapshot;
+use crate::keys::RoomKey;
 
 /// More keys than this are not waited for: somebody leans on the keyboard.
 const WAITING_MAX: usize = 8;
@@ -48,14 +48,14 @@ pub struct Seen {
 
 impl Seen {
     /// `None`: the room may be old, or the time is not known.
-    pub(super) fn of(look: &ListenerSnapshot) -> Option<Self> {
+    pub(crate) fn of(look: &ListenerSnapshot) -> Option<Self> {
         look.followed.filter(|followed| followed.outdated.is_none())?;
         Some(Self { room: look.room.clone()?, now: look.now? })
     }
 }
 
 /// The edits that wait, one after the other.
-pub(super) struct Controls<'a> {
+pub(crate) struct Controls<'a> {
     edit: Edit<'a>,
     waiting: VecDeque<Pressed>,
     running: Option<LocalBoxFuture<'a, Result<(), Failure>>>,

@@ -4,27 +4,27 @@ use std::future::pending;
 use std::time::Duration;
 
 use futures_util::future::{OptionFuture, join};
+use jam_audio::{Channel, PlayerStatus};
+use jam_listener::listener::Listener;
+use jam_listener::listener::output_claim::OutputClaim;
+use jam_listener::listener::plays::PlayReporter;
+use jam_listener::listener::positions::PositionReporter;
+use jam_listener::listener::speaker::{Speaker, Start};
+use jam_listener::print::output::error_json;
+use jam_listener::print::{speakers, text};
 use jam_proto::ids::RoomCode;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::memory::{DeviceMemory, Remembered};
-use super::volume::Volume;
-use crate::audio::{Channel, PlayerStatus};
-use crate::listener::Listener;
-use crate::listener::output_claim::OutputClaim;
-use crate::listener::plays::PlayReporter;
-use crate::listener::positions::PositionReporter;
-use crate::listener::speaker::{Speaker, Start};
-use crate::print::output::error_json;
-use crate::print::{speakers, text};
+use crate::memory::{DeviceMemory, Remembered};
+use crate::volume::Volume;
 
 /// How long the end waits for the last plays, and for leaving the list of speakers.
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Who a player is among an account's speakers. It stays the same from room to room.
-pub(crate) struct Identity {
+pub struct Identity {
     pub id: u64,
     /// Empty: the name of the login.
     pub name: String,
@@ -41,14 +41,14 @@ pub(crate) struct Identity {
 
 /// Why a speaker leaves its room and stays listed.
 #[derive(Clone)]
-pub(super) enum Move {
+pub(crate) enum Move {
     /// It was sent the sound of another room.
     To(RoomCode),
     /// A house speaker asks the cluster where it belongs now.
     Ask,
 }
 
-pub(super) struct Device {
+pub(crate) struct Device {
     /// `None` without an account.
     pub speaker: Option<Speaker>,
     pub moves_to: watch::Sender<Option<Move>>,

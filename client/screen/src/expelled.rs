@@ -3,6 +3,8 @@
 //! Nodes end the streams of whoever may not enter. In an open room that is not enough: a kicked person may still enter, and a
 //! stream without a login has no name.
 
+use jam_listener::error::Failure;
+use jam_listener::net::news::News;
 use jam_proto::author::Author;
 use jam_proto::denial::Denial;
 use jam_proto::error_code::ErrorCode;
@@ -10,11 +12,8 @@ use jam_proto::event::{Event, EventKind};
 use jam_proto::room::Room;
 use jam_proto::rules::{Access, MemberChange};
 
-use crate::error::Failure;
-use crate::net::news::News;
-
 /// Fails if the news puts the user out of the room. `room` has that news folded in.
-pub(crate) fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(), Failure> {
+pub fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(), Failure> {
     let why = match news {
         News::Happened(Event {
             kind: EventKind::MemberChanged { person, change: MemberChange::Kick },
@@ -31,7 +30,7 @@ pub(crate) fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(
 }
 
 /// A node ends a kicked member's stream before the event, with the refusal that a stranger gets. `room` is the last known state.
-pub(crate) fn explain(failure: Failure, room: Option<&Room>) -> Failure {
+pub fn explain(failure: Failure, room: Option<&Room>) -> Failure {
     let is_outside = failure.to_string().contains(&Denial::NotInvited.to_string());
     let why = match room.filter(|_| is_outside).map(|room| room.settings().access) {
         None => return failure,

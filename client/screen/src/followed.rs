@@ -1,12 +1,11 @@
 //! Who sends the room's events, and whether those may be old: in words and as JSON.
 
+use jam_listener::listener::follow::Followed;
+use jam_listener::net::news::Outdated;
 use serde_json::{Value, json};
 
-use crate::listener::follow::Followed;
-use crate::net::news::Outdated;
-
 /// Another node is followed from now on.
-pub(super) fn changed(from: u64, to: u64, why: Outdated) -> (Value, String) {
+pub(crate) fn changed(from: u64, to: u64, why: Outdated) -> (Value, String) {
     let value = json!({"event": "following", "node": to, "left": from, "why": why.as_str()});
     let was = match why {
         Outdated::CutOff => "was cut off",
@@ -16,7 +15,7 @@ pub(super) fn changed(from: u64, to: u64, why: Outdated) -> (Value, String) {
 }
 
 /// The node that is followed is not up to date, and no other one is.
-pub(super) fn outdated(node: u64, why: Outdated) -> (Value, String) {
+pub(crate) fn outdated(node: u64, why: Outdated) -> (Value, String) {
     let value = json!({"event": "outdated", "node": node, "why": why.as_str()});
     let words =
         format!("{}, and no other node is up to date; playing buffered audio", standing(node, why));
@@ -24,18 +23,18 @@ pub(super) fn outdated(node: u64, why: Outdated) -> (Value, String) {
 }
 
 /// It is up to date again.
-pub(super) fn up_to_date(node: u64) -> (Value, String) {
+pub(crate) fn up_to_date(node: u64) -> (Value, String) {
     (json!({"event": "up_to_date", "node": node}), format!("node {node} is up to date again"))
 }
 
 /// For the live line: what is wrong, if something is.
-pub(super) fn in_words(followed: Option<Followed>) -> Option<String> {
+pub(crate) fn in_words(followed: Option<Followed>) -> Option<String> {
     let followed = followed?;
     Some(standing(followed.node, followed.outdated?))
 }
 
 /// For the line of JSON about how well this listener is in time.
-pub(super) fn put_into(value: &mut Value, followed: Option<Followed>) {
+pub(crate) fn put_into(value: &mut Value, followed: Option<Followed>) {
     value["node"] = json!(followed.map(|followed| followed.node));
     value["outdated"] =
         json!(followed.and_then(|followed| followed.outdated).map(Outdated::as_str));

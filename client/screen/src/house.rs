@@ -3,21 +3,21 @@
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
+use jam_listener::error::Failure;
+use jam_listener::listener::Listener;
+use jam_listener::listener::speaker::away::Away;
+use jam_listener::listener::speaker::standby::{Assignment, Standby};
+use jam_listener::print::text;
 use serde_json::json;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::screen;
-use super::signals::EndSignals;
-use crate::error::Failure;
-use crate::listener::Listener;
-use crate::listener::speaker::away::Away;
-use crate::listener::speaker::standby::{Assignment, Standby};
-use crate::print::text;
+use crate::screen;
+use crate::signals::EndSignals;
 
 const DETACH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns the next room of its owner, or `None` if the time is over or a signal has come.
-pub(super) async fn stand_by(
+pub(crate) async fn stand_by(
     standby: &Standby,
     start: impl Fn(&Assignment) -> Result<Listener, Failure>,
     leave_at: Option<Instant>,
@@ -57,7 +57,7 @@ async fn follow(
 }
 
 /// Tells a speaker's owner who has borrowed it, and nothing about their room.
-pub(crate) struct LoanNotices {
+pub struct LoanNotices {
     borrower: Option<String>,
     is_json: bool,
 }
@@ -89,7 +89,7 @@ impl LoanNotices {
     }
 }
 
-pub(crate) fn notify_closed(is_json: bool) {
+pub fn notify_closed(is_json: bool) {
     let message = "This speaker has lost its room, and waits for the next one.";
     notify(is_json, "standby", message);
 }

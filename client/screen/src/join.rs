@@ -1,72 +1,44 @@
 //! `jam join`: listen, in a terminal.
 //!
-//! A [`Listener`] does it. It has one of two faces: the full screen ([`tui`]), or lines ([`plain`]).
-
-mod commands;
-mod controls;
-mod device;
-pub(crate) mod expelled;
-mod followed;
-pub(crate) mod house;
-pub(crate) mod keys;
-mod line;
-mod listening;
-mod memory;
-mod notices;
-mod offline;
-mod order;
-mod outage;
-pub(crate) mod pinned;
-mod plain;
-mod presence;
-pub(crate) mod screen;
-pub(crate) mod signals;
-mod summary;
-mod sync;
-mod tui;
-mod unheard;
-mod volume;
+//! A [`Listener`] does it. It has one of two faces: the full screen ([`tui`]), or lines ([`plain`](crate::plain)).
 
 use futures_util::future::OptionFuture;
+use jam_audio::{Channel, OutputSpec, PlayerConfig, Trims};
+use jam_listener::error::Failure;
+use jam_listener::listener::output_claim::OutputClaim;
+use jam_listener::listener::speaker::standby::{Assignment, Standby};
+use jam_listener::listener::speaker::{Speaker, Start};
+use jam_listener::listener::{Listener, ListenerConfig};
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::offline::source::Downloaded;
+use jam_listener::options::Options;
+use jam_listener::options::player_args::PlayerArgs;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::songs::disk::{CacheLimit, DiskCache};
+use jam_listener::surroundings::is_simulated;
 use jam_proto::author::Author;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, TrackId};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use self::device::{Device, Move};
-use self::listening::Listening;
-use self::memory::DeviceMemory;
-use self::offline::OfflinePlayer;
-use self::plain::Plain;
-use self::signals::EndSignals;
-use self::tui::Tui;
-use crate::audio::{Channel, OutputSpec, PlayerConfig, Trims};
-use crate::error::Failure;
-use crate::listener::output_claim::OutputClaim;
-use crate::listener::speaker::standby::{Assignment, Standby};
-use crate::listener::speaker::{Speaker, Start};
-use crate::listener::{Listener, ListenerConfig};
-use crate::net::connection::ClusterConnection;
-use crate::offline::source::Downloaded;
-use crate::options::Options;
-use crate::options::player_args::PlayerArgs;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::songs::disk::{CacheLimit, DiskCache};
-use crate::surroundings::is_simulated;
-pub use commands::{Asked, CommandLine, Commands, Job, JobKind};
-pub use controls::{Edit, Pressed, Seen, Submit};
-pub(crate) use device::Identity;
-pub use keys::RoomKey;
-pub(crate) use notices::{event_json, event_text};
+use crate::commands::{CommandLine, Commands};
+use crate::device::{Device, Identity, Move};
+use crate::listening::Listening;
+use crate::memory::DeviceMemory;
+use crate::offline::{self, OfflinePlayer};
+use crate::plain::Plain;
+use crate::signals::EndSignals;
+use crate::tui::{self, Tui};
+use crate::{house, presence, screen};
 
 /// Under this name `jam host` remembers its volume. No speaker's name has a control character.
 const HOST: &str = "\0host";
 
 /// The room in which a player begins.
 #[allow(clippy::large_enum_variant, reason = "a player has one")]
-pub(crate) enum FirstRoom<'a> {
+pub enum FirstRoom<'a> {
     Found(Target),
     /// The one that this word names; without one, the default.
     Named(Option<&'a str>),
@@ -74,7 +46,7 @@ pub(crate) enum FirstRoom<'a> {
 
 /// Listens until the time is over, or a key or a signal ends it. It goes on in each room whose
 /// sound it is sent.
-pub(crate) async fn join_as(
+pub async fn join_as(
     options: &Options,
     room: FirstRoom<'_>,
     args: &PlayerArgs,
@@ -125,7 +97,7 @@ pub(crate) async fn join_as(
 }
 
 /// Plays downloaded songs until the time is over, or a key or a signal ends it.
-pub(crate) async fn play_offline(
+pub async fn play_offline(
     options: &Options,
     args: &PlayerArgs,
     downloaded: Downloaded,

@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 /// How long one look at the keyboard takes at most, and so the thread's end.
 const LOOK: Duration = Duration::from_millis(250);
 /// How far an arrow moves within the song.
-pub(super) const STEP_SECS: i64 = 10;
+pub(crate) const STEP_SECS: i64 = 10;
 
 /// What a key means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,13 +51,13 @@ pub enum RoomKey {
 }
 
 /// What `?` shows.
-pub(super) const HELP: [&str; 2] = [
+pub(crate) const HELP: [&str; 2] = [
     "  for everybody: Space pause or play · n next · v vote · b back · ← → 10 s",
     "  for you: + - volume · m mute · i details · o here · Ctrl-Z suspend · q quit",
 ];
 
 /// Reads keys on a thread of its own if `live`; otherwise there are none, ever. `quit` is what a terminal that goes away means.
-pub(crate) fn read<K: Send + 'static>(
+pub fn read<K: Send + 'static>(
     live: bool,
     meaning: fn(&Event) -> Option<K>,
     quit: fn() -> K,
@@ -91,7 +91,7 @@ pub(crate) fn read<K: Send + 'static>(
 }
 
 /// Whether a terminal in raw mode sent the key instead of a signal.
-pub(crate) fn is_interrupt(key: &KeyEvent) -> bool {
+pub fn is_interrupt(key: &KeyEvent) -> bool {
     matches!(key.code, KeyCode::Char('c' | 'd')) && key.modifiers.contains(KeyModifiers::CONTROL)
 }
 

@@ -1,1 +1,69 @@
-//! Empty.
+//! A player in a terminal, as `jam join` shows it: on the full screen, or in lines.
+//!
+//! It knows no command. Those that its keys and its prompt run are handed in, through `commands`.
+//!
+//! **This crate is internal.** It is no interface for other programs, and any release may change
+//! it. Use `jam_client` instead.
+//!
+//! # Layers
+//!
+//! A layer imports only from those below it. `scripts/imports.rs` enforces this table.
+//!
+//! | Layer | Job |
+//! | --- | --- |
+//! | `join` | Starts a player, and takes it from room to room |
+//! | `tui` | The full screen |
+//! | `plain` | Lines that scroll by, with the live block below them |
+//! | `offline` | A player of downloaded songs, without a node |
+//! | `house` | A house speaker while it is in none of its owner's rooms |
+//! | `listening` | What both displays share: the listener, its news, and what ends it |
+//! | `device` | This process as one of a person's speakers |
+//! | `memory` | What a device remembers from one run to the next |
+//! | `volume` | The volume on this machine |
+//! | `commands` | The commands that a player is handed |
+//! | `controls` | The keys that edit the room |
+//! | `line` | The live block |
+//! | `order` | The visible part of the room's play order |
+//! | `notices` | What happens, in words or as JSON lines |
+//! | `summary` | The summary at the end |
+//! | `presence` | Who else is listening |
+//! | `expelled` | Ends a listener who was kicked or banned |
+//! | `followed` | Which node sends the room's events |
+//! | `outage` | Which outages of nodes are worth a notice |
+//! | `unheard` | The notice that no leader's clock is heard |
+//! | `sync` | How well this listener is in time |
+//! | `pinned` | Keeps the QR code of `jam host` in the live block |
+//! | `screen` | Writes to the terminal |
+//! | `keys` | Reads keys |
+//! | `signals` | The signals that end a listener |
+#![allow(missing_docs, reason = "items are public only for the other crates of the client")]
+
+pub mod commands;
+pub mod controls;
+pub mod device;
+pub mod expelled;
+mod followed;
+pub mod house;
+pub mod join;
+pub mod keys;
+mod line;
+mod listening;
+mod memory;
+pub mod notices;
+mod offline;
+mod order;
+mod outage;
+pub mod pinned;
+mod plain;
+mod presence;
+pub mod screen;
+pub mod signals;
+mod summary;
+mod sync;
+mod tui;
+mod unheard;
+mod volume;
+
+#[cfg(test)]
+#[path = "../../tests/common/live_room.rs"]
+mod live_room;

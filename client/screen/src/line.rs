@@ -3,6 +3,13 @@
 //! It fits its terminal. Where the width is short, what matters least gives way first: the precision of others' clocks, then their names,
 //! then the progress bar. Where there is more, the bar grows, and more songs and people are named.
 
+use jam_audio::{PlayerState, PlayerStatus};
+use jam_listener::listener::follow::Followed;
+use jam_listener::net::news::Unheard;
+use jam_listener::print::live::{LiveDetails, LiveStatus, what_follows};
+use jam_listener::print::playing::{Caption, mark};
+use jam_listener::print::speakers::one_each;
+use jam_listener::print::text;
 use jam_proto::event::Entry;
 use jam_proto::live::Live;
 use jam_proto::playing::{Playing, Sound};
@@ -12,16 +19,9 @@ use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1 as wire;
 use unicode_width::UnicodeWidthStr;
 
-use super::order::{OrderWindow, origin};
-use super::sync::Sync;
-use super::{followed, keys};
-use crate::audio::{PlayerState, PlayerStatus};
-use crate::listener::follow::Followed;
-use crate::net::news::Unheard;
-use crate::print::live::{LiveDetails, LiveStatus, what_follows};
-use crate::print::playing::{Caption, mark};
-use crate::print::speakers::one_each;
-use crate::print::text;
+use crate::order::{OrderWindow, origin};
+use crate::sync::Sync;
+use crate::{followed, keys};
 
 /// The least columns of the progress bar.
 const BAR_MIN: usize = 10;
@@ -37,7 +37,7 @@ const NAMES_MAX: usize = 12;
 const NAMES_FEW: usize = 3;
 
 /// All that the block shows.
-pub(super) struct LineView<'a> {
+pub(crate) struct LineView<'a> {
     pub room: Option<&'a Room>,
     pub order: Option<&'a OrderWindow>,
     /// Shared time, if it is known.
@@ -271,7 +271,7 @@ fn next(order: Option<&OrderWindow>, room: &Room, now: SharedTime, width: usize)
 }
 
 /// `━━━━╸───`, `width` columns.
-pub(super) fn progress(position: Flicks, length: Flicks, width: usize) -> String {
+pub(crate) fn progress(position: Flicks, length: Flicks, width: usize) -> String {
     let share = if length.0 > 0 { position.0 as f64 / length.0 as f64 } else { 0.0 };
     let halves = (share.clamp(0.0, 1.0) * 2.0 * width as f64) as usize;
     let (full, half) = (halves / 2, halves % 2);

@@ -5,28 +5,28 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::listener::{Listener, ListenerSnapshot};
+use jam_listener::net::news::{News, Unheard};
 use jam_proto::author::Author;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::room::Room;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::device::Device;
-use super::expelled;
-use super::notices::Notices;
-use super::order::{OrderNotices, OrderReader, Removals};
-use super::presence::Here;
-use super::summary::Summary;
-use crate::error::Failure;
-use crate::join::signals::EndSignals;
-use crate::listener::{Listener, ListenerSnapshot};
-use crate::net::news::{News, Unheard};
+use crate::device::Device;
+use crate::expelled;
+use crate::notices::Notices;
+use crate::order::{OrderNotices, OrderReader, Removals};
+use crate::presence::Here;
+use crate::signals::EndSignals;
+use crate::summary::Summary;
 
 /// How long the end waits for the last keys that change the room.
-pub(super) const LAST_EDIT_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const LAST_EDIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Shows a listener, and takes keys.
-pub(super) trait Face {
+pub(crate) trait Face {
     /// Returns when the user quits, or the room ends for them. May be called off at any time.
     async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure>;
 
@@ -35,7 +35,7 @@ pub(super) trait Face {
 }
 
 /// Somebody who listens.
-pub(super) struct Listening {
+pub(crate) struct Listening {
     pub listener: Listener,
     pub device: Device,
     /// Who presses the keys.

@@ -3,18 +3,17 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use jam_audio::Channel;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::player_args::PlayerArgs;
 use jam_world::{World, make_lasting_folder, replace_secret};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::audio::Channel;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::player_args::PlayerArgs;
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Remembered {
+pub(crate) struct Remembered {
     pub volume: u8,
     pub is_muted: bool,
     /// The sound was on other devices, or on none.
@@ -24,7 +23,7 @@ pub(super) struct Remembered {
 }
 
 /// Saves each change in the background, because a slow disk must not hold up the player.
-pub(super) struct DeviceMemory {
+pub(crate) struct DeviceMemory {
     latest: watch::Sender<Remembered>,
     writer: JoinHandle<()>,
 }

@@ -4,23 +4,23 @@ mod events;
 mod live;
 mod status;
 
+use jam_audio::PlayerState;
+use jam_listener::net::news::News;
+use jam_listener::print::live::LiveDetails;
+use jam_listener::print::text;
 use jam_proto::event::EventKind;
 use jam_proto::ids::EntryId;
 use jam_proto::room::Room;
 use jam_proto::sync::clock_follower::Moved;
 use serde_json::{Value, json};
 
-pub(crate) use self::events::{event_json, event_text};
-use super::followed;
-use super::outage::{NEWS_AFTER_NS, Outage};
-use super::unheard::unheard;
-use crate::audio::PlayerState;
-use crate::net::news::News;
-use crate::print::live::LiveDetails;
-use crate::print::text;
+pub use self::events::{event_json, event_text};
+use crate::followed;
+use crate::outage::{NEWS_AFTER_NS, Outage};
+use crate::unheard::unheard;
 
 /// Turns news into lines, and notices by itself what comes about without a message.
-pub(super) struct Notices {
+pub(crate) struct Notices {
     json: bool,
     /// Also outages that are over before anybody hears them.
     tells_all: bool,

@@ -1,11 +1,21 @@
 //! A player without a node. Its room exists only in this process, and its shared time is this machine's raw clock.
 
-pub(super) mod lines;
+pub(crate) mod lines;
 mod plays;
 
 use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
+use jam_audio::clocks::slept_ns;
+use jam_audio::{
+    ClockStanding, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, PlayerState,
+};
+use jam_listener::error::Failure;
+use jam_listener::listener::ListenerSnapshot;
+use jam_listener::listener::output_claim::{Demand, OutputClaim};
+use jam_listener::offline::source::Downloaded;
+use jam_listener::offline::store::Store;
+use jam_listener::print::text;
 use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
@@ -18,24 +28,15 @@ use jam_proto::sync::SharedMap;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_world::World;
 
-use super::volume::Volume;
-use crate::audio::clocks::slept_ns;
-use crate::audio::{
-    ClockStanding, ClockView, OutputSpec, Player, PlayerConfig, PlayerInputs, PlayerState,
-};
-use crate::error::Failure;
-use crate::listener::ListenerSnapshot;
-use crate::listener::output_claim::{Demand, OutputClaim};
-use crate::offline::source::Downloaded;
-use crate::offline::store::Store;
-use crate::print::text;
+use crate::volume::Volume;
+
 use plays::PlayCounter;
 
 const TIME: SharedMap = SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 0.0 };
 /// A command takes effect so much later, so that the output's buffer does not cut off the start of a song.
 const LEAD: Flicks = Flicks::from_millis(150);
 
-pub(super) struct OfflinePlayer {
+pub(crate) struct OfflinePlayer {
     pub user: Author,
     pub player: Player,
     pub downloaded: Arc<Downloaded>,

@@ -9,23 +9,23 @@ mod removals;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use jam_listener::print::text;
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
 use jam_proto::room::Room;
 use jam_proto::wire::v1::{OrderPage, OrderRow, PlayingList};
 
-pub(super) use self::notices::{OrderNotices, playing_from};
-pub(super) use self::reader::OrderReader;
-pub(super) use self::removals::Removals;
-use crate::print::text;
+pub(crate) use self::notices::{OrderNotices, playing_from};
+pub(crate) use self::reader::OrderReader;
+pub(crate) use self::removals::Removals;
 
 /// Values of [`OrderRow::section`].
-pub(super) const REQUEST: &str = "request";
-pub(super) const LIST: &str = "list";
+pub(crate) const REQUEST: &str = "request";
+pub(crate) const LIST: &str = "list";
 
 /// The first rows of an order, and those around the cursor.
 #[derive(Debug, Default)]
-pub(super) struct OrderWindow {
+pub(crate) struct OrderWindow {
     /// The first page, without its rows.
     pub head: OrderPage,
     /// By position. The current song is at 0.
@@ -102,7 +102,7 @@ impl OrderWindow {
 }
 
 /// `from Blue Hour` or `added by ann`. `None`: the entry is newer than what was read of the order.
-pub(super) fn origin(order: Option<&OrderWindow>, room: &Room, entry: &Entry) -> Option<String> {
+pub(crate) fn origin(order: Option<&OrderWindow>, room: &Room, entry: &Entry) -> Option<String> {
     if order.is_some_and(|it| it.head.revision < room.revision().0 && it.row_of(entry.id).is_none())
     {
         return None;

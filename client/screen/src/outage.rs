@@ -1,11 +1,11 @@
 //! Outages of single nodes. Most are over within a second, and nobody hears them: people are told only of those that last.
 
 /// How long it takes until an outage is news: ns.
-pub(super) const NEWS_AFTER_NS: i64 = 1_000_000_000;
+pub(crate) const NEWS_AFTER_NS: i64 = 1_000_000_000;
 
 /// An outage, or none.
 #[derive(Debug, Default)]
-pub(super) struct Outage {
+pub(crate) struct Outage {
     /// What people are told if it lasts.
     words: Option<String>,
     /// When it was noticed, on the raw clock.

@@ -5,10 +5,10 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use jam_listener::print::text;
 use jam_world::system;
 
-use super::screen;
-use crate::print::text;
+use crate::screen;
 
 const NOTICE_LIFETIME: Duration = Duration::from_secs(120);
 const TEXT_COLUMNS_MIN: usize = 20;
@@ -31,28 +31,28 @@ struct Pinned {
 }
 
 /// Replaces the code. False: it can't be shown at the moment.
-pub(crate) fn pin(code: &str, caption: String) -> bool {
+pub fn pin(code: &str, caption: String) -> bool {
     *lock() = Some(Pinned::new(code, caption));
     system::is_in_foreground() && !lines(STATUS_ROWS).is_empty()
 }
 
 /// Shows a notice beside the code for a while.
-pub(crate) fn add_notice(notice: &str) {
+pub fn add_notice(notice: &str) {
     if let Some(pinned) = lock().as_mut() {
         pinned.notices.push((Instant::now(), notice.to_owned()));
     }
 }
 
-pub(crate) fn set_status(status: &str) {
+pub fn set_status(status: &str) {
     *STATUS.lock().unwrap_or_else(PoisonError::into_inner) = Some(status.to_owned());
 }
 
-pub(crate) fn set_warning(warning: Option<String>) {
+pub fn set_warning(warning: Option<String>) {
     *WARNING.lock().unwrap_or_else(PoisonError::into_inner) = warning;
 }
 
 /// What to draw above so many other rows.
-pub(super) fn lines(other_rows: usize) -> Vec<String> {
+pub(crate) fn lines(other_rows: usize) -> Vec<String> {
     let mut guard = lock();
     let Some(pinned) = guard.as_mut() else { return Vec::new() };
     pinned.notices.retain(|(at, _)| at.elapsed() < NOTICE_LIFETIME);

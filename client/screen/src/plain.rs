@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::listener::reaction::id_meant_by_skip;
+use jam_listener::options::player_args::PlayerArgs;
+use jam_listener::print::output::Output;
 use tokio::time::{Instant, timeout};
 
-use super::controls::{Controls, Edit, Pressed, Seen};
-use super::keys::{self, Key};
-use super::line::LineView;
-use super::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
-use super::screen::{self, Screen};
-use super::sync::Sync;
-use super::{followed, pinned};
-use crate::error::Failure;
-use crate::listener::reaction::id_meant_by_skip;
-use crate::options::player_args::PlayerArgs;
-use crate::print::output::Output;
+use crate::controls::{Controls, Edit, Pressed, Seen};
+use crate::keys::{self, Key};
+use crate::line::LineView;
+use crate::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
+use crate::screen::{self, Screen};
+use crate::sync::Sync;
+use crate::{followed, pinned};
 
 /// How often the line is drawn.
 const DRAW_EVERY: Duration = Duration::from_millis(200);
@@ -22,7 +22,7 @@ const DRAW_EVERY: Duration = Duration::from_millis(200);
 const SYNC_EVERY: Duration = Duration::from_secs(1);
 
 /// The lines, and the keys of the live block.
-pub(super) struct Plain<'a> {
+pub(crate) struct Plain<'a> {
     controls: Controls<'a>,
     screen: Screen,
     in_detail: bool,

@@ -3,16 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_listener::net::connection::NodeClient;
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::print::speakers::one_each;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1 as wire;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tonic::Code;
-
-use crate::net::connection::NodeClient;
-use crate::net::connection::nodes::NodeDirectory;
-use crate::print::speakers::one_each;
 
 /// Before each attempt. The first answer should have this listener's own report.
 const PAUSE: Duration = Duration::from_millis(1500);
@@ -24,7 +23,7 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// Who listens to the room.
 #[derive(Clone, Default)]
-pub(super) struct Here {
+pub(crate) struct Here {
     pub listeners: Vec<wire::Listener>,
     /// How many more people there are.
     pub unlisted: usize,
@@ -42,7 +41,7 @@ impl From<wire::Here> for Here {
 }
 
 /// Follows for as long as `tasks` live. Without a node, the last list stays.
-pub(super) fn watch(
+pub(crate) fn watch(
     nodes: Arc<NodeDirectory>,
     room: RoomCode,
     tasks: &mut JoinSet<()>,

@@ -14,14 +14,14 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use crossterm::terminal;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
+use jam_listener::surroundings::{Simulated, is_stdin_terminal, is_stdout_terminal};
 use jam_world::{LogLines, system};
 use ratatui::layout::Rect;
 use serde_json::json;
 
-use crate::print::output::Output;
-use crate::print::text;
-use crate::surroundings::{Simulated, is_stdin_terminal, is_stdout_terminal};
-pub(super) use frames::Frame;
+pub(crate) use frames::Frame;
 use paint::{Paint, Painter};
 
 /// Lines and drawings that wait to be written.
@@ -34,7 +34,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 const STOP_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Where the listener looks.
-pub(crate) struct Screen {
+pub struct Screen {
     output: Output,
     /// There is a terminal, and it may have a live block while this process is in its foreground.
     may_be_live: bool,
@@ -63,7 +63,7 @@ impl Screen {
     }
 
     /// The same for the full screen, where [`can_be_full`] allows it.
-    pub fn open_full(output: Output) -> Self {
+    pub(crate) fn open_full(output: Output) -> Self {
         Self::begin(output, true, true)
     }
 
@@ -83,12 +83,12 @@ impl Screen {
     }
 
     /// Whether there may be one, now or later.
-    pub fn may_be_live(&self) -> bool {
+    pub(crate) fn may_be_live(&self) -> bool {
         self.may_be_live
     }
 
     /// Begins the live block if there is none and the terminal is this process's. True: there is one.
-    pub fn come_alive(&mut self) -> bool {
+    pub(crate) fn come_alive(&mut self) -> bool {
         if !self.is_live()
             && self.may_be_live
             && system::is_in_foreground()
@@ -111,7 +111,7 @@ impl Screen {
 
     /// Leaves the terminal to the shell, which stops this process and lets it go on later: in the foreground with a live block
     /// again, or in the background with plain lines.
-    pub async fn suspend(&mut self) {
+    pub(crate) async fn suspend(&mut self) {
         self.close();
         system::suspend_job();
         tokio::time::sleep(STOP_TIMEOUT).await;
@@ -121,7 +121,7 @@ impl Screen {
     }
 
     /// Adds a line, above the block if there is one. The full screen has no place for it.
-    pub fn tell(&self, line: String) {
+    pub(crate) fn tell(&self, line: String) {
         match &self.place {
             Place::Live(terminal, lost) => {
                 let is_taken = terminal.paint(Paint::Line(line));
@@ -142,12 +142,12 @@ impl Screen {
     }
 
     /// Draws the full screen. False: the terminal is still busy with the frames before.
-    pub(super) fn show(&self, frame: Frame) -> bool {
+    pub(crate) fn show(&self, frame: Frame) -> bool {
         matches!(&self.place, Place::Full(terminal) if terminal.paint(frame))
     }
 
     /// Writes what waits, for about a second at most, and leaves the terminal as it was.
-    pub fn close(&mut self) {
+    pub(crate) fn close(&mut self) {
         self.place = Place::Closed;
     }
 }
@@ -157,12 +157,12 @@ fn is_for_terminal(output: Output) -> bool {
 }
 
 /// Whether there is a terminal that tells its size, and whose cursor can go anywhere.
-pub(super) fn can_be_full(output: Output) -> bool {
+pub(crate) fn can_be_full(output: Output) -> bool {
     is_for_terminal(output) && system::can_move_cursor() && !area().is_empty()
 }
 
 /// All cells of the terminal; none if it does not tell.
-pub(super) fn area() -> Rect {
+pub(crate) fn area() -> Rect {
     // crossterm has no `window_size` on Windows, and elsewhere its `size` guesses.
     let size = match cfg!(windows) {
         true => terminal::size(),
@@ -233,12 +233,12 @@ impl<P> Drop for Terminal<P> {
 }
 
 /// Columns of the terminal.
-pub(crate) fn width() -> usize {
+pub fn width() -> usize {
     terminal::size().map_or(80, |(columns, _)| usize::from(columns))
 }
 
 /// Prints lines from outside the listener. A live block is erased, and drawn again below them. Blocks.
-pub(crate) fn print_above(text: &str) -> io::Result<()> {
+pub fn print_above(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
     // On Windows, this query fails without a console.
     let lines = match terminal::is_raw_mode_enabled().unwrap_or(false) {

@@ -1,16 +1,15 @@
 //! What is said at the end: how well it was heard.
 
+use jam_audio::{PlayerState, PlayerStatus};
+use jam_listener::print::text;
 use serde_json::{Value, json};
-
-use crate::audio::{PlayerState, PlayerStatus};
-use crate::print::text;
 
 /// Looks during which a start is still being steered in: a second.
 const SETTLING_LOOKS: u32 = 5;
 
 /// How it went, from looking on.
 #[derive(Debug, Default)]
-pub(super) struct Summary {
+pub(crate) struct Summary {
     playing_looks: u32,
     /// Playing for long enough to tell how well.
     settled: bool,

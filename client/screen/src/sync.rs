@@ -1,10 +1,9 @@
 //! How well this listener is in time: the clock's part and the output's part, apart from each other.
 
+use jam_audio::{ClockView, PlayerState, PlayerStatus};
+use jam_listener::print::text;
 use jam_proto::place;
 use serde_json::{Value, json};
-
-use crate::audio::{ClockView, PlayerState, PlayerStatus};
-use crate::print::text;
 
 /// A leader answers every second; after so long without, time is held over: ns.
 const HELD_OVER_AFTER_NS: i64 = 3_000_000_000;
@@ -12,7 +11,7 @@ const HELD_OVER_AFTER_NS: i64 = 3_000_000_000;
 const IN_SYNC_NS: i64 = 2_000_000;
 
 /// What is known of it at one moment.
-pub(super) struct Sync<'a> {
+pub(crate) struct Sync<'a> {
     /// Shared time as it is known, if it is.
     pub clock: Option<&'a ClockView>,
     /// The raw clock of this moment, ns.
@@ -112,11 +111,11 @@ fn round(ppm: f64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use jam_audio::ClockStanding;
     use jam_proto::sync::SharedMap;
     use jam_proto::time::SharedTime;
 
     use super::*;
-    use crate::audio::ClockStanding;
 
     fn view() -> ClockView {
         ClockView {

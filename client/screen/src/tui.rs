@@ -23,7 +23,7 @@ mod library;
 mod lyrics;
 mod messages;
 mod model;
-pub(super) mod offline;
+pub(crate) mod offline;
 mod order;
 mod people;
 mod podcasts;
@@ -40,6 +40,12 @@ use std::time::Duration;
 use crossterm::event::{Event, MouseEventKind};
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, OptionFuture};
+use jam_listener::error::Failure;
+use jam_listener::net::news::News;
+use jam_listener::options::player_args::PlayerArgs;
+use jam_listener::options::target::Target;
+use jam_listener::options::{Options, ScreenTables};
+use jam_listener::print::output::Output;
 use ratatui::buffer::Buffer;
 use tokio::time::{Instant, timeout};
 
@@ -51,18 +57,12 @@ use self::keymap::Keymap;
 use self::model::{Effect, Model};
 use self::order::changes::{Outcome, Sender};
 use self::theme::{Depth, Theme};
-use super::commands::Commands;
-use super::controls::{Seen, Submit, Submitting};
-use super::keys;
-use super::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
-use super::screen::{self, Frame, Screen};
-use super::volume::Volume;
-use crate::error::Failure;
-use crate::net::news::News;
-use crate::options::player_args::PlayerArgs;
-use crate::options::target::Target;
-use crate::options::{Options, ScreenTables};
-use crate::print::output::Output;
+use crate::commands::Commands;
+use crate::controls::{Seen, Submit, Submitting};
+use crate::keys;
+use crate::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
+use crate::screen::{self, Frame, Screen};
+use crate::volume::Volume;
 
 /// The least time between two frames. It leaves each key of a keyboard that repeats at 60 Hz a frame of its own.
 const FRAME_GAP: Duration = Duration::from_millis(12);
@@ -72,7 +72,7 @@ const TICK: Duration = Duration::from_millis(500);
 const BUSY_PAUSE: Duration = Duration::from_millis(50);
 
 /// The keys and the colours that the user has chosen.
-pub(super) struct Settings {
+pub(crate) struct Settings {
     keymap: Keymap,
     theme: Theme,
 }
@@ -90,7 +90,7 @@ impl Settings {
 }
 
 /// The full screen, and all that works for it.
-pub(super) struct Tui<'a> {
+pub(crate) struct Tui<'a> {
     model: Model,
     screen: Screen,
     output: Output,

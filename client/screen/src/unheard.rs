@@ -1,13 +1,12 @@
 //! That no leader's clock is heard: in words and as JSON.
 
 use jam_link::NoAnswer;
+use jam_listener::net::news::Unheard;
+use jam_listener::print::text;
 use serde_json::{Value, json};
 
-use crate::net::news::Unheard;
-use crate::print::text;
-
 /// What is told of it once.
-pub(super) fn unheard(why: &Unheard, has_time: bool) -> (Value, String) {
+pub(crate) fn unheard(why: &Unheard, has_time: bool) -> (Value, String) {
     let (what, node, silent) = match why {
         Unheard::Leader { node, at } => ("leader", Some(*node), std::slice::from_ref(at)),
         Unheard::NoLeader { silent } => ("no_leader", None, &silent[..]),

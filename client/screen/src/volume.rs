@@ -1,12 +1,12 @@
 //! How loud it is on this machine.
 
-use crate::audio::Player;
+use jam_audio::Player;
 
 const STEP: u8 = 5;
 
 /// The volume, and whether it is muted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Volume {
+pub(crate) struct Volume {
     pub percent: u8,
     pub is_muted: bool,
 }

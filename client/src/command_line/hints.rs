@@ -5,8 +5,7 @@ use std::ffi::OsString;
 use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use jam_cli::Program;
-
-use crate::common::room_hint::for_argument;
+use jam_commands::common::room_hint::for_argument;
 
 /// What other players and tools call our commands.
 pub(super) const SYNONYMS: jam_cli::Synonyms = &[

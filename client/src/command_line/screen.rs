@@ -6,14 +6,14 @@ use std::path::PathBuf;
 
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
 use futures_util::FutureExt;
+use jam_commands::common::add_items::ItemFlags;
+use jam_commands::common::edit::keys;
+use jam_commands::queue::add::AddArgs;
+use jam_listener::options::{at_home, with_plain_offsets};
+use jam_screen::commands::{Asked, CommandLine, Commands, Job, JobKind};
 
 use super::{check_usage, hints, program, run};
 use crate::commands::JamCommand;
-use crate::commands::queue::add::AddArgs;
-use crate::common::add_items::ItemFlags;
-use crate::common::edit::keys;
-use crate::join::{Asked, CommandLine, Commands, Job, JobKind};
-use crate::options::{at_home, with_plain_offsets};
 
 pub(crate) const COMMANDS: Commands = Commands {
     keys: keys::edits,

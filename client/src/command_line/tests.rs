@@ -1,3 +1,10 @@
+#[path = "../../tests/common/typed_lines.rs"]
+mod typed_lines;
+
+use jam_screen::commands::{Asked, JobKind};
+
+use self::typed_lines::{COMPLETIONS, LINES};
+use super::screen::COMMANDS;
 use super::*;
 
 fn parse(parser: Command, line: &str) -> Result<JamCommand, clap::Error> {
@@ -76,5 +83,33 @@ fn contradictions_are_wrong_usage() {
     ] {
         let error = parse(parser(), line).expect_err(line).to_string();
         assert!(error.contains(problem), "{line}: {error}");
+    }
+}
+
+#[test]
+fn typed_lines_become_the_jobs_that_the_tests_of_the_screen_assume() {
+    for typed in LINES {
+        let Ok(Asked::Run(job)) = (COMMANDS.line.read)(typed.line) else {
+            panic!("`{}` does not run on the screen", typed.line);
+        };
+        assert_eq!(job.kind, typed.kind, "{}", typed.line);
+        assert_eq!(job.changes_something, typed.changes_something, "{}", typed.line);
+    }
+
+    let files = (COMMANDS.line.add_files)(vec!["a.mp3".into()], false);
+    assert_eq!(files.kind, JobKind::AddFiles);
+    assert!(files.changes_something);
+
+    let items = (COMMANDS.line.add_items)(vec!["song-1".to_owned()], false);
+    assert_eq!(items.kind, JobKind::AddItems);
+    assert!(items.changes_something);
+}
+
+#[test]
+fn tab_completes_commands_and_flags() {
+    for completion in COMPLETIONS {
+        let (line, candidates) = (COMMANDS.line.complete)(completion.typed);
+        assert_eq!(line, completion.line);
+        assert_eq!(candidates, completion.candidates, "{}", completion.typed);
     }
 }

@@ -2,9 +2,8 @@
 
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
-
-use crate::common::run::{Context, Run};
-use crate::error::Failure;
+use jam_commands::common::run::{Context, Run};
+use jam_listener::error::Failure;
 
 /// A section of `jam --help`.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -91,7 +90,7 @@ macro_rules! commands {
         },)*];
 
         impl JamCommand {
-            pub fn args(&self) -> &dyn $crate::common::run::Run {
+            pub fn args(&self) -> &dyn jam_commands::common::run::Run {
                 match self {
                     $(Self::$variant(args) => args,)*
                 }
@@ -99,8 +98,8 @@ macro_rules! commands {
 
             pub async fn run(
                 self,
-                context: $crate::common::run::Context<'_>,
-            ) -> Result<(), $crate::error::Failure> {
+                context: jam_commands::common::run::Context<'_>,
+            ) -> Result<(), jam_listener::error::Failure> {
                 let running = match self {
                     $(Self::$variant(args) => table::start(args, context),)*
                 };

@@ -11,6 +11,26 @@ mod verb;
 
 use clap::{CommandFactory, FromArgMatches, Parser};
 use jam_cli::Program;
+pub use jam_commands::calibrate::CalibrateArgs;
+pub use jam_commands::common::look::LookArgs;
+pub use jam_commands::people::invite::InviteArgs;
+pub use jam_commands::people::me::MeVerb;
+pub use jam_commands::people::passwords::DeviceArgs;
+pub use jam_commands::people::register::RegisterArgs;
+pub use jam_commands::queue::history::HistoryArgs;
+pub use jam_commands::rooms::list::RoomsArgs;
+pub use jam_commands::rooms::status::StatusArgs;
+pub use jam_commands::rooms::wait::WaitArgs;
+pub use jam_commands::rooms::wait::awaited::Awaited;
+pub use jam_commands::shell::completions::Shell;
+pub use jam_hosting::cluster::args::LevelVerb;
+pub use jam_hosting::cluster::backup::args::BackupPlace;
+pub use jam_hosting::cluster::certs::args::CertsArgs;
+use jam_listener::options::complete;
+use jam_listener::options::value_sources::ValueSources;
+pub use jam_listener::options::{
+    Entries, Keys, Options, RoomArg, ScreenTables, SeekTo, Server, Servers, TlsArgs, at_home,
+};
 
 pub use self::args::{AddArgs, JoinArgs, MoveArgs, QueueArgs};
 pub use self::cluster::{BackupArgs, BackupVerb, ClusterVerb};
@@ -19,26 +39,6 @@ pub use self::rules::RuleVerb;
 pub use self::verb::Verb;
 use crate::command_line::{self, help};
 pub use crate::command_line::{Unread, program};
-pub use crate::commands::calibrate::CalibrateArgs;
-pub use crate::commands::cluster::args::LevelVerb;
-pub use crate::commands::cluster::backup::args::BackupPlace;
-pub use crate::commands::cluster::certs::args::CertsArgs;
-pub use crate::commands::people::invite::InviteArgs;
-pub use crate::commands::people::me::MeVerb;
-pub use crate::commands::people::passwords::DeviceArgs;
-pub use crate::commands::people::register::RegisterArgs;
-pub use crate::commands::queue::history::HistoryArgs;
-pub use crate::commands::rooms::list::RoomsArgs;
-pub use crate::commands::rooms::status::StatusArgs;
-pub use crate::commands::rooms::wait::WaitArgs;
-pub use crate::commands::rooms::wait::awaited::Awaited;
-pub use crate::commands::shell::completions::Shell;
-pub use crate::common::look::LookArgs;
-use crate::options::complete;
-use crate::options::value_sources::ValueSources;
-pub use crate::options::{
-    Entries, Keys, Options, RoomArg, ScreenTables, SeekTo, Server, Servers, TlsArgs, at_home,
-};
 
 /// Listen to the same music at the same instant, on servers you own.
 #[derive(Parser, Debug)]

@@ -1,4 +1,4 @@
-// Fetches segments from the HTTP cache that the nodes name. client/src/songs/cdn.rs explains the rules and the numbers.
+// Fetches segments from the HTTP cache that the nodes name. client/listener/src/songs/cdn.rs explains the rules and the numbers.
 
 import { blake3 } from './blake3.js';
 

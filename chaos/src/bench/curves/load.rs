@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
-use jam_client::net::connection::Signed;
 use jam_link::{Address, Bearer, Options, connect};
+use jam_listener::net::connection::Signed;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::command::Kind;
 use jam_proto::wire::v1::rooms_client::RoomsClient;

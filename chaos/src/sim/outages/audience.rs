@@ -3,14 +3,14 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use jam_client::audio::{OutputSpec, PlayerConfig, PlayerState, PlayerStatus, Trims, VirtualSpec};
-use jam_client::error::Failure;
-use jam_client::listener::{Listener, ListenerConfig};
-use jam_client::net::connection::{ClusterConnection, Dialer};
-use jam_client::net::session::Session;
-use jam_client::songs::disk::DiskCache;
-use jam_client::songs::quality::QualityLimit;
+use jam_audio::{OutputSpec, PlayerConfig, PlayerState, PlayerStatus, Trims, VirtualSpec};
 use jam_link::{Address, Bearer};
+use jam_listener::error::Failure;
+use jam_listener::listener::{Listener, ListenerConfig};
+use jam_listener::net::connection::{ClusterConnection, Dialer};
+use jam_listener::net::session::Session;
+use jam_listener::songs::disk::DiskCache;
+use jam_listener::songs::quality::QualityLimit;
 use jam_proto::ids::EntryId;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::command::Kind;

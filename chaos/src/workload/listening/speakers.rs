@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use futures_util::future::{FutureExt, join, select_all};
-use jam_client::audio::{OutputSpec, PlayerConfig, Trims};
-use jam_client::listener::speaker::{Speaker, Start};
-use jam_client::listener::{Listener, ListenerConfig};
-use jam_client::songs::disk::DiskCache;
-use jam_client::songs::quality::QualityLimit;
+use jam_audio::{OutputSpec, PlayerConfig, Trims};
+use jam_listener::listener::speaker::{Speaker, Start};
+use jam_listener::listener::{Listener, ListenerConfig};
+use jam_listener::songs::disk::DiskCache;
+use jam_listener::songs::quality::QualityLimit;
 use jam_proto::wire::v1 as wire;
 use tokio::time::{Instant, sleep};
 

@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
+use jam_audio::{SampleSource, SongSource};
 use jam_proto::event::{Entry, Event, EventKind, Song};
 use jam_proto::ids::{EntryId, Revision, RoomCode, TrackId};
 use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::loudness::Gain;
 use jam_proto::room::Room;
 use jam_proto::time::{Flicks, SharedTime};
-
-use crate::audio::{SampleSource, SongSource};
 
 /// Frames a second.
 pub const RATE: u32 = 48_000;

@@ -3,13 +3,12 @@
 use std::io::{IsTerminal, stdin, stdout};
 
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyEventKind};
-
-use crate::audio::{Player, TRIM_MS_MAX};
-use crate::error::Failure;
-use crate::join::keys;
-use crate::join::screen::{Screen, width};
-use crate::print::output::Output;
-use crate::print::text;
+use jam_audio::{Player, TRIM_MS_MAX};
+use jam_listener::error::Failure;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
+use jam_screen::keys;
+use jam_screen::screen::{Screen, width};
 
 /// What a key means.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -108,7 +108,7 @@ impl Microphone {
 
     /// The stream's clock now, ns.
     pub fn now_ns(&self) -> i64 {
-        crate::audio::stream_time_ns(&self.stream)
+        jam_audio::stream_time_ns(&self.stream)
     }
 
     /// Ends the recording.
@@ -154,7 +154,7 @@ fn find(recording: &Recording, second: u64, due_ns: i64) -> Option<i64> {
         .map(|n| click(n * u64::from(RATE) / rate as u64, hz(second)))
         .collect();
     let around = recording.samples.get(from..to + template.len())?;
-    let likenesses = crate::audio::correlate(around, &template);
+    let likenesses = jam_audio::correlate(around, &template);
     let best = (0..likenesses.len()).max_by(|a, b| likenesses[*a].total_cmp(&likenesses[*b]))?;
     let mean = likenesses.iter().map(|one| one.abs()).sum::<f32>() / likenesses.len() as f32;
     (likenesses[best] > CLEAR * mean).then(|| instant(recording, from + best) - due_ns)

@@ -17,7 +17,7 @@ pub(crate) struct AddItems {
 }
 
 #[derive(Args, Debug, Default)]
-pub(crate) struct ItemFlags {
+pub struct ItemFlags {
     /// Add the library's best match for these words
     #[arg(long, value_name = "WORDS", num_args = 1..)]
     pub find: Vec<String>,
@@ -37,7 +37,7 @@ pub(crate) struct ItemFlags {
 
 impl ItemFlags {
     /// How many of `--find`, `--item` and `--all` are given.
-    pub fn selections(&self) -> usize {
+    pub(crate) fn selections(&self) -> usize {
         let given = [!self.find.is_empty(), !self.item.is_empty(), self.all];
         given.into_iter().filter(|is_given| *is_given).count()
     }

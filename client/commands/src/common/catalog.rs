@@ -2,6 +2,12 @@
 
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::{ClusterConnection, NodeClient, Signed};
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::{rows, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
 use jam_proto::wire::v1::browse_client::BrowseClient;
@@ -9,13 +15,6 @@ use jam_proto::wire::v1::catalog_client::CatalogClient;
 use jam_proto::wire::v1::{
     Arrangement, BrowseRequest, GetRequest, ListRequest, Listing, Row, SearchRequest,
 };
-
-use crate::error::Failure;
-use crate::net::connection::{ClusterConnection, NodeClient, Signed};
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::{rows, text};
 
 /// The most that a node returns at once.
 pub(crate) const PAGE_ROWS: u32 = 500;

@@ -5,11 +5,18 @@
 //! The controls that both keys and commands send are here too.
 
 mod current;
-pub(crate) mod keys;
+pub mod keys;
 mod vote;
 
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::listener::reaction::{live_meant_by_skip, meant_by_skip};
+use jam_listener::net::session::{Session, Settled};
+use jam_listener::options::target::Target;
+use jam_listener::options::{Options, SeekTo};
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
@@ -17,20 +24,13 @@ use jam_proto::ids::{EntryId, Revision, RoomCode};
 use jam_proto::playing::Sound;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1::OrderPage;
+use jam_screen::controls::Seen;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use self::current::{pause, play};
 use super::order::{read, show};
 use super::view::View;
-use crate::error::Failure;
-use crate::join::Seen;
-use crate::listener::reaction::{live_meant_by_skip, meant_by_skip};
-use crate::net::session::{Session, Settled};
-use crate::options::target::Target;
-use crate::options::{Options, SeekTo};
-use crate::print::output::Output;
-use crate::print::text;
 
 /// The only step of a command line with one edit.
 const STEP: &str = "edit";
@@ -38,10 +38,10 @@ const COPY_TIMEOUT: Duration = Duration::from_secs(5);
 const COPY_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Who edits which room, and where the result goes.
-pub(crate) struct Editor<'a> {
-    pub options: &'a Options,
-    pub target: Target,
-    pub output: Output,
+pub struct Editor<'a> {
+    pub(crate) options: &'a Options,
+    pub(crate) target: Target,
+    pub(crate) output: Output,
     /// The room for the next edit, if it need not be asked for.
     seen: Option<View>,
     /// The revision that a room must have to show all edits that were made here. `None`: the last edit failed, so that is not known.
@@ -73,7 +73,7 @@ impl<'a> Editor<'a> {
     }
 
     /// For a room that was found.
-    pub(crate) fn of(options: &'a Options, target: Target, output: Output) -> Self {
+    pub fn of(options: &'a Options, target: Target, output: Output) -> Self {
         Self { options, target, output, seen: None, edited: Some(Revision(0)) }
     }
 
@@ -95,7 +95,7 @@ impl<'a> Editor<'a> {
     }
 
     /// `jam play`
-    pub(crate) async fn play(&mut self) -> Result<(), Failure> {
+    pub async fn play(&mut self) -> Result<(), Failure> {
         let (settled, done) = self.settle("play", "playing", play).await?;
         let order = self.order().await;
         let awaited = order.as_ref().and_then(show::awaited);
@@ -105,7 +105,7 @@ impl<'a> Editor<'a> {
     }
 
     /// `jam pause`
-    pub(crate) async fn pause(&mut self) -> Result<(), Failure> {
+    pub async fn pause(&mut self) -> Result<(), Failure> {
         self.edit("pause", "paused", pause).await
     }
 
@@ -224,11 +224,7 @@ impl<'a> Editor<'a> {
     }
 
     /// Sends a command without a look at the room.
-    pub(crate) async fn send(
-        &mut self,
-        intent: &str,
-        command: &Command,
-    ) -> Result<Settled, Failure> {
+    pub async fn send(&mut self, intent: &str, command: &Command) -> Result<Settled, Failure> {
         let mut session = claim(self.options, &self.target, intent)?;
         let (cluster, room) = (&mut self.target.cluster, &self.target.room);
         let sent = match session.resume(cluster, STEP).await.transpose() {

@@ -2,13 +2,12 @@
 
 use std::path::Path;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::{Output, error_json};
+use jam_listener::print::text;
+use jam_listener::songs::order::{Plan, Unread};
 use jam_proto::error_code::ErrorCode;
-
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::output::{Output, error_json};
-use crate::print::text;
-use crate::songs::order::{Plan, Unread};
 
 pub(crate) fn tell_skipped(options: &Options, plan: &Plan, output: Output) {
     if options.verbose || plan.skipped.len() == 1 {

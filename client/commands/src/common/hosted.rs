@@ -8,6 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
+use jam_listener::error::{Failure, malformed};
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::songs::order::Plan;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::playlists_client::PlaylistsClient;
@@ -19,10 +23,6 @@ use jam_world::{World, system};
 use tokio::time::{Instant, sleep};
 
 use self::folders::MusicFolders;
-use crate::error::{Failure, malformed};
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::songs::order::Plan;
 
 /// With the longest names, so many fit into one request.
 const FILES_PER_REQUEST: usize = 100;
@@ -31,11 +31,11 @@ const SCAN_PATIENCE: Duration = Duration::from_secs(10);
 const SCAN_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The songs of the library among the files of a plan, by their indexes.
-pub type Hosted = BTreeMap<usize, IdentifiedSong>;
+pub(crate) type Hosted = BTreeMap<usize, IdentifiedSong>;
 
 /// Finds the songs of the library in a plan, in which a disc image is replaced by its tracks. With `may_scan`, new and changed
 /// files of this machine's music folders are scanned first.
-pub async fn resolve(
+pub(crate) async fn resolve(
     options: &Options,
     cluster: &mut ClusterConnection,
     plan: &mut Plan,
@@ -62,7 +62,7 @@ pub async fn resolve(
 }
 
 /// The songs of each file of a plan: none, one, or the tracks of a disc image.
-pub async fn identify(
+pub(crate) async fn identify(
     options: &Options,
     cluster: &mut ClusterConnection,
     plan: &Plan,

@@ -4,6 +4,14 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use jam_listener::error::{Failure, malformed};
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
+use jam_listener::songs::order::Plan;
+use jam_listener::songs::playlist::AUDIO;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::library::{ItemId, Selection};
@@ -13,14 +21,6 @@ use tokio::time::timeout;
 
 use super::hosted;
 use super::hosted::folders::MusicFolders;
-use crate::error::{Failure, malformed};
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
-use crate::songs::order::Plan;
-use crate::songs::playlist::AUDIO;
 
 /// Where nodes serve a song of the library, which needs no copy.
 pub(crate) const SOUND: &str = "/web/sound/";

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use serde_json::{Value, json};
 
 use super::view::View;
-use crate::error::Failure;
-use crate::options::RoomArg;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// What all that look at a room take.
 #[derive(Args, Debug, Clone)]
@@ -68,7 +68,7 @@ pub(crate) const SHOW_STALE: &str = "add --stale to see what one node has";
 
 /// A node without a majority says that nothing was changed. Who asked a question wanted no change, but an answer: `instead` says
 /// how to get one.
-pub(crate) fn unanswered(failure: Failure, instead: &str) -> Failure {
+pub fn unanswered(failure: Failure, instead: &str) -> Failure {
     if !lacks_majority(&failure) {
         return failure;
     }

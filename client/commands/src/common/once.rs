@@ -6,11 +6,10 @@ use std::fmt::Debug;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::{ClusterConnection, NodeClient};
+use jam_listener::options::Options;
 use tonic::{Response, Status};
-
-use crate::error::Failure;
-use crate::net::connection::{ClusterConnection, NodeClient};
-use crate::options::Options;
 
 /// Has a change applied at most once. `content` tells it from other changes; `call` gets the request id.
 pub(crate) async fn change<T>(

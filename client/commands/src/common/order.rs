@@ -1,4 +1,4 @@
 //! Reads and prints a room's order: its requests, its list and its picks.
 
-pub(crate) mod read;
+pub mod read;
 pub(crate) mod show;

@@ -2,6 +2,10 @@
 
 use std::fmt::Debug;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::order_client::OrderClient;
@@ -11,10 +15,6 @@ use serde_json::Value;
 use super::once::{self, RequestId};
 use super::order::show;
 use super::preparation::PreparationBar;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
 
 /// Who edits which room's order, and where the result goes.
 pub(crate) struct OrderEditor<'a> {

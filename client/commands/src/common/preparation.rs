@@ -4,12 +4,11 @@ use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use jam_listener::options::Options;
+use jam_listener::print::output::{Capture, Output};
+use jam_listener::print::text;
 use jam_proto::wire::v1::Preparation;
 use tokio::time::Instant;
-
-use crate::options::Options;
-use crate::print::output::{Capture, Output};
-use crate::print::text;
 
 const TEMPLATE: &str = "{prefix} {spinner} preparing{msg} ({elapsed})";
 /// Columns for the title, so that the bar fits into 80.
@@ -26,14 +25,14 @@ pub(crate) struct PreparationBar {
 }
 
 /// Picks the reports that are worth a line.
-pub(crate) struct PreparationLines {
+pub struct PreparationLines {
     due_at: Instant,
 }
 
 impl PreparationBar {
     pub fn new(options: &Options) -> Self {
         let is_wanted = !options.json && !options.quiet;
-        Self { output: options.output(), is_wanted, bar: None, lines: PreparationLines::new() }
+        Self { output: options.output(), is_wanted, bar: None, lines: PreparationLines::default() }
     }
 
     pub fn show(&mut self, preparation: &Preparation) {
@@ -56,17 +55,19 @@ impl Drop for PreparationBar {
     }
 }
 
-impl PreparationLines {
-    pub fn new() -> Self {
+impl Default for PreparationLines {
+    fn default() -> Self {
         Self { due_at: Instant::now() + LINE_INTERVAL }
     }
+}
 
+impl PreparationLines {
     /// Such as `Night Mix: 40%`.
     pub fn next(&mut self, preparation: &Preparation) -> Option<String> {
         if Instant::now() < self.due_at {
             return None;
         }
-        *self = Self::new();
+        *self = Self::default();
         Some(format!("{}: {}%", title(preparation), preparation.percent))
     }
 }

@@ -5,11 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
-
-use crate::print::output::Capture;
-use crate::print::text;
-use crate::songs::order::Plan;
-use crate::songs::upload::Stage;
+use jam_listener::print::output::Capture;
+use jam_listener::print::text;
+use jam_listener::songs::order::Plan;
+use jam_listener::songs::upload::Stage;
 
 /// All fit into 80 columns.
 const READING: &str = "{prefix} {spinner} reading";

@@ -2,8 +2,8 @@
 
 use std::io::{self, stdin};
 
-use crate::error::Failure;
-use crate::surroundings::is_stdin_terminal;
+use jam_listener::error::Failure;
+use jam_listener::surroundings::is_stdin_terminal;
 
 /// Asks a person at a terminal before what can't be undone.
 pub(crate) fn confirm(question: &str, is_sure: bool) -> Result<(), Failure> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use jam_listener::print::text;
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
 use jam_proto::room::{Room, Turn};
@@ -9,7 +10,6 @@ use jam_proto::wire::v1::{OrderPage, OrderRow, PlayedEntry, PlayingList};
 use serde_json::{Value, json};
 
 use super::view::{View, entry_json};
-use crate::print::text;
 
 const LIST_COLUMNS_MAX: usize = 24;
 

@@ -1,16 +1,16 @@
 //! Advice for a word that people type where a command takes a room.
 
-use crate::error::Failure;
-use crate::options::RoomArg;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
 
 /// What to say if the word in the place of a command's room turns out to be no room.
-pub(crate) struct RoomHint {
+pub struct RoomHint {
     word: String,
     advice: String,
 }
 
 impl RoomHint {
-    pub fn of(command: &str, room: &RoomArg) -> Option<Self> {
+    pub(crate) fn of(command: &str, room: &RoomArg) -> Option<Self> {
         let word = room.word()?;
         let advice = for_argument(command, word)?;
         Some(Self { word: word.to_owned(), advice })
@@ -28,7 +28,7 @@ impl RoomHint {
     }
 }
 
-pub(crate) fn for_argument(command: &str, word: &str) -> Option<String> {
+pub fn for_argument(command: &str, word: &str) -> Option<String> {
     match (command, word) {
         ("queue", "add" | "clear" | "move" | "remove" | "rm" | "shuffle") => {
             Some(format!("did you mean `jam {word}`?"))

@@ -1,5 +1,10 @@
 //! What a room takes from the library: `jam add --item`, and its cursors.
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::{rows, text};
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::playlists::LIKES;
@@ -14,11 +19,6 @@ use super::catalog::Catalog;
 use super::once::{self, RequestId};
 use super::order;
 use super::preparation::PreparationBar;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::{rows, text};
 
 /// `jam add --find`, `--item` and `--all`
 pub async fn add(

@@ -1,13 +1,18 @@
 //! What each command implements, and what it is given.
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_screen::commands::{Commands, JobKind};
+
 use super::room_hint::RoomHint;
-use crate::error::Failure;
-use crate::join::{Commands, JobKind};
-use crate::options::Options;
-use crate::print::output::Output;
 
 /// The arguments of a command, which carry it out.
-pub(crate) trait Run {
+pub trait Run {
+    #[allow(
+        async_fn_in_trait,
+        reason = "commands run on one thread, so their futures need no Send"
+    )]
     async fn run(self, context: Context<'_>) -> Result<(), Failure>
     where
         Self: Sized;
@@ -34,7 +39,7 @@ pub(crate) trait Run {
 
 /// What a command gets besides its own arguments.
 #[derive(Clone, Copy)]
-pub(crate) struct Context<'a> {
+pub struct Context<'a> {
     /// The global options without a login, since a link may lead to another cluster than the last
     /// login's.
     pub typed: &'a Options,

@@ -1,5 +1,11 @@
 //! Finds the user's saved stations, and tunes a room in to one.
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::live;
 use jam_proto::wire::v1 as wire;
@@ -8,12 +14,6 @@ use jam_proto::wire::v1::stations_client::StationsClient;
 use serde_json::json;
 
 use super::once;
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// Of the stations that match ambiguous words.
 const CHOICES_MAX: usize = 5;

@@ -1,9 +1,8 @@
 //! Prints a list for programs or for people.
 
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use serde_json::Value;
-
-use crate::print::output::Output;
-use crate::print::text;
 
 /// A line of JSON for each, or one table.
 pub(crate) fn show_rows<T>(

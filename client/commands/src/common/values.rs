@@ -29,7 +29,7 @@ pub(crate) fn size(text: &str) -> Result<u64, String> {
         .ok_or_else(|| "give a size such as 500MB or 20GiB".to_owned())
 }
 
-pub(crate) fn lifetime(text: &str) -> Result<Duration, String> {
+pub fn lifetime(text: &str) -> Result<Duration, String> {
     let span = time_span(text)?;
     match (1..=INVITE_SECS_MAX.into()).contains(&span.as_secs()) {
         true => Ok(span),

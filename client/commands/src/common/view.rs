@@ -1,5 +1,9 @@
 //! A room as a command has read it.
 
+use jam_listener::error::{Failure, malformed};
+use jam_listener::options::target::Target;
+use jam_listener::print::playing::{name, noun};
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::Entry;
 use jam_proto::playing::{Ability, Playing};
@@ -8,15 +12,10 @@ use jam_proto::time::SharedTime;
 use jam_proto::wire::v1 as wire;
 use serde_json::{Value, json};
 
-use crate::error::{Failure, malformed};
-use crate::options::target::Target;
-use crate::print::playing::{name, noun};
-use crate::print::text;
-
 /// A room as the leader knows it now, or as one node has it.
-pub(crate) struct View {
+pub struct View {
     pub room: Room,
-    pub reply: wire::StatusReply,
+    pub(crate) reply: wire::StatusReply,
 }
 
 impl View {
@@ -25,13 +24,13 @@ impl View {
     }
 
     /// From a room that is followed here.
-    pub fn at(room: &Room, now: SharedTime) -> Self {
+    pub(crate) fn at(room: &Room, now: SharedTime) -> Self {
         let reply = wire::StatusReply { shared_time: now.0, ..Default::default() };
         Self { room: room.clone(), reply }
     }
 
     /// `is_stale`: from what the node has that answers, which asks no other one.
-    pub async fn read(target: &mut Target, is_stale: bool) -> Result<Self, Failure> {
+    pub(crate) async fn read(target: &mut Target, is_stale: bool) -> Result<Self, Failure> {
         let code = target.room.as_str();
         let reply = target
             .cluster
@@ -70,7 +69,7 @@ impl View {
     }
 
     /// The current song, for a command that needs `ability`. It fails if the sound rules that out.
-    pub fn song_for(&self, ability: Ability) -> Result<Sounding, Failure> {
+    pub(crate) fn song_for(&self, ability: Ability) -> Result<Sounding, Failure> {
         let playing = self.playing();
         match playing.kind() {
             Some(kind) if !kind.allows(ability) => {

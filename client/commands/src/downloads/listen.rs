@@ -4,27 +4,28 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::offline::ledger::Ledger;
+use jam_listener::offline::lists::{ListedSong, Lists};
+use jam_listener::offline::source::Downloaded;
+use jam_listener::offline::store::Store;
+use jam_listener::options::Options;
+use jam_listener::options::player_args::PlayerArgs;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Denial;
+use jam_screen::commands::CommandLine;
+use jam_screen::join::play_offline;
 use rand::seq::SliceRandom;
 use tokio::time::{sleep, timeout};
 
 use super::{day, no_downloads, try_contact};
-use crate::error::Failure;
-use crate::join::{CommandLine, play_offline};
-use crate::offline::ledger::Ledger;
-use crate::offline::lists::{ListedSong, Lists};
-use crate::offline::source::Downloaded;
-use crate::offline::store::Store;
-use crate::options::Options;
-use crate::options::player_args::PlayerArgs;
-use crate::print::text;
 
 const CONTACT_INTERVAL: Duration = Duration::from_secs(60);
 /// How long the end waits for a node to take the last plays.
 const LAST_CONTACT_TIMEOUT: Duration = Duration::from_millis(500);
 
-pub(in crate::commands) async fn listen(
+pub(crate) async fn listen(
     options: &Options,
     word: Option<&str>,
     args: &PlayerArgs,

@@ -6,27 +6,27 @@ use std::time::Duration;
 use clap::Args;
 use futures_util::FutureExt;
 use indicatif::{ProgressBar, ProgressStyle};
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::offline::fetch::Fetch;
+use jam_listener::offline::lists::{List, ListedSong, Lists};
+use jam_listener::offline::store::Store;
+use jam_listener::options::Options;
+use jam_listener::print::output::{Capture, error_json};
+use jam_listener::print::text;
+use jam_listener::songs::quality::QualityLimit;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::offline_client::OfflineClient;
 use jam_proto::wire::v1::{DownloadRequest, Row};
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::{NONE, lock, renew, summary};
-use crate::commands::podcasts::Episodes;
 use crate::common::catalog::{Catalog, is_id};
 use crate::common::run::{Context, Run};
 use crate::common::values;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::net::connection::ClusterConnection;
-use crate::offline::fetch::Fetch;
-use crate::offline::lists::{List, ListedSong, Lists};
-use crate::offline::store::Store;
-use crate::options::Options;
-use crate::print::output::{Capture, error_json};
-use crate::print::text;
-use crate::songs::quality::QualityLimit;
+use crate::podcasts::Episodes;
 
 const BAR: &str = "{prefix} {spinner} [{bar:16}] {decimal_bytes}/{decimal_total_bytes}";
 const NAME_COLUMNS: usize = 36;
@@ -49,16 +49,16 @@ struct Update<'a> {
 #[command(
     after_help = "Examples:\n  jam download likes\n  jam download road trip --quality normal --max-size 2GB\n  jam download          resume, and fetch what has changed\n\n`jam listen --offline` plays the downloads, and `jam downloads` lists and removes them."
 )]
-pub(crate) struct DownloadArgs {
+pub struct DownloadArgs {
     /// Ids, words to search for, or `likes` [default: update all downloads]
     #[arg(value_name = "ID")]
-    pub words: Vec<String>,
+    pub(crate) words: Vec<String>,
     /// The best quality to keep [default: as before, or original for a new download]
     #[arg(long, value_enum)]
-    pub quality: Option<QualityLimit>,
+    pub(crate) quality: Option<QualityLimit>,
     /// The size limit for all downloads together, which is remembered [default: 10GB]
     #[arg(long, value_name = "SIZE", value_parser = values::size)]
-    pub max_size: Option<u64>,
+    pub(crate) max_size: Option<u64>,
 }
 
 impl Run for DownloadArgs {

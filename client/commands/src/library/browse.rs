@@ -1,17 +1,17 @@
 //! `jam songs`, `albums`, `artists` and `genres`, which differ only in what they list.
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::rows;
 use jam_proto::library::{Group, GroupKind};
 use jam_proto::wire::v1::{Arrangement, ListRequest, Listing};
+use jam_screen::commands::JobKind;
 
 use crate::common::catalog::{Catalog, PAGE_ROWS};
 use crate::common::decade::Decade;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::rows;
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
@@ -45,7 +45,7 @@ pub(crate) struct ListArgs {
 #[command(
     after_help = "Examples:\n  jam songs blue hour\n  jam songs --album homogenic\n  jam songs --order added --limit 20"
 )]
-pub(crate) struct SongsArgs {
+pub struct SongsArgs {
     #[command(flatten)]
     list: ListArgs,
 }
@@ -69,7 +69,7 @@ impl Run for SongsArgs {
 #[command(
     after_help = "Examples:\n  jam albums\n  jam albums 90s\n  jam albums --artist bjork --order year"
 )]
-pub(crate) struct AlbumsArgs {
+pub struct AlbumsArgs {
     #[command(flatten)]
     list: ListArgs,
 }
@@ -93,7 +93,7 @@ impl Run for AlbumsArgs {
 #[command(
     after_help = "Examples:\n  jam artists\n  jam artists --genre jazz\n  jam artists --role all"
 )]
-pub(crate) struct ArtistsArgs {
+pub struct ArtistsArgs {
     #[command(flatten)]
     list: ListArgs,
 }
@@ -115,7 +115,7 @@ impl Run for ArtistsArgs {
 /// List the genres of the library
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam genres")]
-pub(crate) struct GenresArgs {
+pub struct GenresArgs {
     #[command(flatten)]
     list: ListArgs,
 }
@@ -201,7 +201,7 @@ pub(super) async fn list(
 }
 
 /// Prints each page as it arrives.
-pub(in crate::commands) async fn show_pages(
+pub(crate) async fn show_pages(
     mut offset: u32,
     limit: u32,
     mut page: impl AsyncFnMut(u32, u32) -> Result<Listing, Failure>,

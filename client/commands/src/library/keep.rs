@@ -7,6 +7,15 @@ use std::time::Duration;
 
 use jam_files::layout::Implied;
 use jam_files::names;
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::{rows, text};
+use jam_listener::songs::order::Plan;
+use jam_listener::songs::playlist;
+use jam_listener::songs::prepare::Preparer;
+use jam_listener::songs::upload::upload;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::level::FeatureLevel;
@@ -17,15 +26,6 @@ use jam_world::system;
 use crate::common::catalog::Catalog;
 use crate::common::file_failures::{ends_all, tell_failed, tell_skipped};
 use crate::common::progress::{Progress, SongBar};
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::{rows, text};
-use crate::songs::order::Plan;
-use crate::songs::playlist;
-use crate::songs::prepare::Preparer;
-use crate::songs::upload::upload;
 
 /// Between attempts while a rate limit outlasts the deadline.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);

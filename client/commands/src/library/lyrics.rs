@@ -1,32 +1,32 @@
 //! `jam lyrics`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::{lyrics, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
 use jam_proto::playing::Ability;
 use jam_proto::wire::v1::lyrics_client::LyricsClient;
 use jam_proto::wire::v1::{LyricsRequest, Row};
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use crate::common::catalog::Catalog;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::{lyrics, text};
 
 /// Show the lyrics of a song
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam lyrics\n  jam lyrics blue monday\n\nOn the screen of `jam join`, the lyrics follow the music."
 )]
-pub(crate) struct LyricsArgs {
+pub struct LyricsArgs {
     /// The song's id, or words [default: the room's current song]
     #[arg(value_name = "ID")]
-    pub words: Vec<String>,
+    pub(crate) words: Vec<String>,
 }
 
 impl Run for LyricsArgs {

@@ -3,6 +3,11 @@
 use std::io::{IsTerminal, stdout};
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::print::output::{Capture, Output};
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::sources_client::SourcesClient;
@@ -15,11 +20,6 @@ use super::status;
 use crate::common::catalog::{Catalog, is_id};
 use crate::common::once;
 use crate::common::prompt::confirm;
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::print::output::{Capture, Output};
-use crate::print::text;
 
 #[derive(Args, Debug)]
 pub(crate) struct SourceArgs {

@@ -1,39 +1,39 @@
 //! `jam region`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::RegionRule;
 use jam_proto::wire::v1::regions_client::RegionsClient;
+use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 
 use super::status;
 use crate::common::catalog::{Catalog, is_id};
 use crate::common::once;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// The word that removes a rule.
-pub const NONE: &str = "none";
+pub(crate) const NONE: &str = "none";
 
 /// Limit songs to regions, and give accounts and rooms a region
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam region                         list all rules\n  jam region source Music DE AT\n  jam region item song-12 US\n  jam region account ann DE\n  jam region room Party none         remove a rule"
 )]
-pub(crate) struct RegionArgs {
+pub struct RegionArgs {
     /// What the rule is for
     #[arg(value_name = "TYPE", value_parser = ["source", "item", "account", "room"], requires_all = ["name", "regions"])]
-    pub kind: Option<String>,
+    pub(crate) kind: Option<String>,
     /// Its name. An item is a song, an album or an artist: its id, or its exact name
-    pub name: Option<String>,
+    pub(crate) name: Option<String>,
     /// Such as DE or US-CA, or `none`. An account or a room has one
     #[arg(value_name = "REGION", value_delimiter = ',', value_parser = clap::builder::NonEmptyStringValueParser::new())]
-    pub regions: Vec<String>,
+    pub(crate) regions: Vec<String>,
 }
 
 impl Run for RegionArgs {
@@ -52,7 +52,11 @@ impl Run for RegionArgs {
     }
 }
 
-pub async fn run(options: &Options, args: RegionArgs, output: Output) -> Result<(), Failure> {
+pub(crate) async fn run(
+    options: &Options,
+    args: RegionArgs,
+    output: Output,
+) -> Result<(), Failure> {
     let (kind, name, mut regions) =
         (args.kind.unwrap_or_default(), args.name.unwrap_or_default(), args.regions);
     if regions.iter().any(|region| region.eq_ignore_ascii_case(NONE)) {
@@ -91,7 +95,7 @@ pub async fn run(options: &Options, args: RegionArgs, output: Output) -> Result<
 }
 
 /// Adds the account's region to `jam me export`.
-pub async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
+pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
     match status::read(options, &mut options.find().await?).await {
         // A node of an earlier release stores none.
         Err(failure) if failure.code() == ErrorCode::Unimplemented => {}

@@ -2,35 +2,35 @@
 
 use clap::Args;
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::print::rows;
 use jam_proto::wire::v1::{Listing, Row};
+use jam_screen::commands::JobKind;
 
 use super::browse::show_pages;
-use crate::commands::podcasts::Episodes;
 use crate::common::catalog::Catalog;
 use crate::common::run::{Context, Run};
 use crate::common::stations;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::print::rows;
+use crate::podcasts::Episodes;
 
 /// Search the library, best match first
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam search blue monday\n  jam search bjork --type album --limit 5\n\nWords may come in any order, lack accents and have typos. The last one may be incomplete."
 )]
-pub(crate) struct SearchArgs {
+pub struct SearchArgs {
     /// Words of a title, an artist, an album or a composer, a genre, or a decade such as 80s
     #[arg(required = true)]
-    pub words: Vec<String>,
+    pub(crate) words: Vec<String>,
     /// Find only this type [default: all, but no genres, podcasts, episodes and stations with --json]
     #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist", "genre", "playlist", "podcast", "episode", "station", "all"])]
-    pub kind: Option<String>,
+    pub(crate) kind: Option<String>,
     /// List at most this number of matches
     #[arg(long, value_name = "N", default_value = "20")]
-    pub limit: u32,
+    pub(crate) limit: u32,
     /// Skip this number of matches
     #[arg(long, value_name = "N", default_value = "0")]
-    pub offset: u32,
+    pub(crate) offset: u32,
 }
 
 impl Run for SearchArgs {

@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use indicatif::ProgressBar;
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::print::output::{Capture, Output};
+use jam_listener::print::text;
 use jam_proto::wire::v1::sources_client::SourcesClient;
 use jam_proto::wire::v1::{LibraryStatus, LibraryStatusRequest, ScanRequest, SourceStatus};
 use serde_json::json;
-
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::print::output::{Capture, Output};
-use crate::print::text;
 
 /// A short scan is noticed soon, and a long one is not slowed by counting its songs.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(25);

@@ -1,15 +1,15 @@
 //! `jam library stop`
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::ChangeRoomRequest;
 use serde_json::json;
 
 use crate::common::room_library::{change, read};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 pub(crate) async fn stop(
     options: &Options,

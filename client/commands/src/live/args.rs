@@ -4,17 +4,16 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueHint};
 use jam_cli::time_span;
+use jam_listener::error::Failure;
 use jam_proto::live::{DELAY_MS_MAX, DELAY_MS_MIN};
 use jam_sender::Format;
-
-use crate::error::Failure;
 
 /// Play a pipe, a capture device or a radio station in a room
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam live https://example.org/radio.mp3\n  ffmpeg -i film.mkv -ac 2 -f wav - | jam live -\n  jam live /tmp/shairport-sync-audio --format 44100:16:2\n  jam live --input jam.monitor\n  jam live --stop\n\nThe room's queue waits, and goes on when the live sound ends or is skipped."
 )]
-pub(crate) struct LiveArgs {
+pub struct LiveArgs {
     /// `-` for standard input, a FIFO, a WAV file, or a station's URL. A room may come first
     #[arg(value_name = "SOURCE", num_args = 1..=2, value_hint = ValueHint::FilePath)]
     words: Vec<String>,
@@ -23,16 +22,16 @@ pub(crate) struct LiveArgs {
     input: Option<String>,
     /// List the capture devices
     #[arg(long, conflicts_with_all = ["words", "stop"])]
-    pub inputs: bool,
+    pub(crate) inputs: bool,
     /// The format of raw little-endian samples, such as 44100:16:2. BITS is 16, 24, 32 or f32. WAV needs none
     #[arg(long, value_name = "RATE:BITS:CHANNELS")]
     format: Option<String>,
     /// What the room calls it
     #[arg(long, value_name = "TEXT")]
-    pub name: Option<String>,
+    pub(crate) name: Option<String>,
     /// How far the room is behind the source, from 1s to 20s [default: 2.5s, 5s while pages listen, 8s for a station]
     #[arg(long = "delay", value_name = "TIME", value_parser = delay_ms)]
-    pub delay_ms: Option<u32>,
+    pub(crate) delay_ms: Option<u32>,
     /// End the room's live sound, and go on with its queue
     #[arg(long, conflicts_with = "input")]
     stop: bool,
@@ -56,7 +55,7 @@ pub(crate) enum LiveSource {
 
 impl LiveArgs {
     /// The room if it is named, and the action.
-    pub fn action(&self) -> Result<(Option<&str>, LiveAction), Failure> {
+    pub(crate) fn action(&self) -> Result<(Option<&str>, LiveAction), Failure> {
         let mut words = self.words.as_slice();
         let action = if self.stop {
             LiveAction::Stop

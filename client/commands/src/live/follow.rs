@@ -6,18 +6,17 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Fuse};
+use jam_listener::error::Failure;
+use jam_listener::listener::follow::{FollowConfig, Follower, Way};
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::net::news::{News, Reporter};
+use jam_listener::options::target::Target;
 use jam_proto::event::EventKind;
 use jam_proto::ids::EntryId;
 use jam_proto::live::Change;
 use jam_proto::room::Room;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
-
-use crate::error::Failure;
-use crate::listener::follow::{FollowConfig, Follower, Way};
-use crate::net::connection::nodes::NodeDirectory;
-use crate::net::news::{News, Reporter};
-use crate::options::target::Target;
 
 /// It does not count as a listener. The room is followed only while a method is awaited.
 pub(super) struct FollowedRoom {

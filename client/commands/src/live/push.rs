@@ -9,6 +9,10 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_listener::error::call_error::CallError;
+use jam_listener::net::connection::nodes::{NodeDirectory, Ranked};
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::live::chunk::{PUSHED_MAX, number_at};
 use jam_proto::time::SharedTime;
@@ -16,11 +20,6 @@ use jam_proto::wire::v1::live_chunks_client::LiveChunksClient;
 use jam_proto::wire::v1::{LiveChunk, PushChunksRequest};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
-
-use crate::error::call_error::CallError;
-use crate::net::connection::nodes::{NodeDirectory, Ranked};
-use crate::print::output::Output;
-use crate::print::text;
 
 /// Nodes expect a push at least once a second.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(900);
@@ -148,11 +147,11 @@ fn unsent(recent: &VecDeque<LiveChunk>, last: Option<(u64, i64)>) -> Vec<LiveChu
 #[cfg(test)]
 mod tests {
     use jam_link::{Address, Bearer};
+    use jam_listener::net::connection::Dialer;
     use jam_proto::live::chunk::due;
     use jam_world::World;
 
     use super::*;
-    use crate::net::connection::Dialer;
 
     fn pusher(nodes: usize) -> Pusher {
         let address = |node| Address::parse(&format!("node{node}:7800")).expect("an address");

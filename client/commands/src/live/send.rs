@@ -5,6 +5,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use jam_audio::ClockView;
+use jam_listener::error::Failure;
+use jam_listener::listener::clock::{Clock, ClockConfig};
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::net::news::Reporter;
+use jam_listener::options::target::Target;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::live::chunk::due;
 use jam_proto::time::SharedTime;
@@ -13,12 +19,6 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::push::Pusher;
-use crate::audio::ClockView;
-use crate::error::Failure;
-use crate::listener::clock::{Clock, ClockConfig};
-use crate::net::connection::nodes::NodeDirectory;
-use crate::net::news::Reporter;
-use crate::options::target::Target;
 
 /// A running estimate of shared time. It goes on while there is no leader.
 pub(super) struct SharedClock {

@@ -7,6 +7,9 @@ use std::thread;
 use std::time::Duration;
 
 use jam_audio::capture::{self, Capture, CaptureError};
+use jam_listener::error::Failure;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_sender::{Feed, Format, Pcm, Sender, SourceError};
 use serde_json::json;
@@ -14,9 +17,6 @@ use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
 use super::args::LiveSource;
-use crate::error::Failure;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// How long the start waits for the first sound. A FIFO may have no writer for hours.
 const FIRST_SOUND_TIMEOUT: Duration = Duration::from_secs(1);

@@ -1,31 +1,31 @@
 //! `jam last-song`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::party_client::PartyClient;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::{OTHER_ROOM, read_recap, room_name};
 use crate::common::once;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// Close requests, and end the evening after the current song
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam last-song\n  jam last-song --cancel")]
-pub(crate) struct LastSongArgs {
+pub struct LastSongArgs {
     /// The room's code or name [default: the current room]
     #[arg(value_name = "ROOM")]
-    pub room: Option<String>,
+    pub(crate) room: Option<String>,
     /// Open requests again, and bring back what was waiting
     #[arg(long)]
-    pub cancel: bool,
+    pub(crate) cancel: bool,
 }
 
 impl Run for LastSongArgs {
@@ -46,7 +46,7 @@ impl Run for LastSongArgs {
 }
 
 /// For `jam host`: opens requests that an earlier evening has closed. False: they were closed this evening, and stay so.
-pub(crate) async fn begin_evening(options: &Options, target: &mut Target) -> Result<bool, Failure> {
+pub async fn begin_evening(options: &Options, target: &mut Target) -> Result<bool, Failure> {
     match read_recap(options, target).await {
         Ok(reply) if reply.new_evening => {
             last_song(options, target, true, Output::silent()).await.map(|()| true)

@@ -1,31 +1,31 @@
 //! `jam recap`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::{rows, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::playlists_client::PlaylistsClient;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::{OTHER_ROOM, read_recap, room_name};
 use crate::common::once;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::{rows, text};
 
 /// Show the set list and the most upvoted songs of the last evening
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam recap\n  jam recap --save Friday")]
-pub(crate) struct RecapArgs {
+pub struct RecapArgs {
     /// The room's code or name [default: the current room]
     #[arg(value_name = "ROOM")]
-    pub room: Option<String>,
+    pub(crate) room: Option<String>,
     /// Save the set list as a playlist
     #[arg(long, value_name = "NAME")]
-    pub save: Option<String>,
+    pub(crate) save: Option<String>,
 }
 
 impl Run for RecapArgs {

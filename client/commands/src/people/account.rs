@@ -1,5 +1,9 @@
 //! What several commands do with an account and this device's login.
 
+use jam_listener::error::Failure;
+use jam_listener::net::login::Login;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Denial;
 use jam_proto::wire::v1::forget_request::Who;
@@ -8,10 +12,6 @@ use serde_json::json;
 
 use super::calls::{ask, change};
 use crate::common::prompt::confirm;
-use crate::error::Failure;
-use crate::net::login::Login;
-use crate::options::Options;
-use crate::print::text;
 
 /// Has the cluster forget somebody.
 pub(super) async fn forget(

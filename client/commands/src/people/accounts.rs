@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use jam_listener::error::{Failure, malformed};
+use jam_listener::options::Options;
 use jam_proto::ids::PersonId;
 use jam_proto::people::Purpose;
 use jam_proto::wire::v1::forget_request::Who;
@@ -12,21 +14,19 @@ use super::calls::{ask, is_id, only, person_json, short, show_all};
 use super::{account, invites};
 use crate::common::run::{Context, Run};
 use crate::common::values;
-use crate::error::{Failure, malformed};
-use crate::options::Options;
 
 const RESET_LIFETIME: Duration = Duration::from_secs(24 * 3600);
 
 /// List accounts and guests, invite somebody to register, or reset or delete an account
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam people           for operators\n  jam people invite")]
-pub(crate) struct PeopleArgs {
+pub struct PeopleArgs {
     #[command(subcommand)]
     pub verb: Option<PeopleVerb>,
 }
 
 #[derive(Subcommand, Debug)]
-pub(crate) enum PeopleVerb {
+pub enum PeopleVerb {
     /// Create a registration link
     #[command(
         after_help = "Examples:\n  jam people invite\n  jam people invite --uses 5 --for 30d"

@@ -3,6 +3,11 @@
 use std::io;
 use std::path::Path;
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ask_as_stranger;
+use jam_listener::net::invite_link::{InviteLink, NoInvite, is_link};
+use jam_listener::net::login::{Login, Reach, Saved};
+use jam_listener::options::{Options, RoomArg};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::secrets::{RefreshToken, digest};
 use jam_proto::wire::v1::{self as wire, AcceptRequest, Credentials, Person};
@@ -12,11 +17,6 @@ use tonic::Response;
 use super::account::{end_login, forget_login};
 use super::calls::{change, person_json, person_text};
 use super::passwords::DeviceArgs;
-use crate::error::Failure;
-use crate::net::connection::ask_as_stranger;
-use crate::net::invite_link::{InviteLink, NoInvite, is_link};
-use crate::net::login::{Login, Reach, Saved};
-use crate::options::{Options, RoomArg};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Way {

@@ -1,6 +1,11 @@
 //! `jam app-password`: creates, lists and revokes the passwords of Subsonic apps.
 
 use clap::{Args, Subcommand};
+use jam_listener::error::Failure;
+use jam_listener::net::connection::{ClusterConnection, NodeClient};
+use jam_listener::options::Options;
+use jam_listener::print::dates::day;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::app_passwords_client::AppPasswordsClient;
 use jam_proto::wire::v1::{AppPassword, AppPasswordsReply, AppPasswordsRequest};
@@ -11,18 +16,13 @@ use super::calls::show_all;
 use super::invites::address_for_guests;
 use crate::common::once;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::net::connection::{ClusterConnection, NodeClient};
-use crate::options::Options;
-use crate::print::dates::day;
-use crate::print::text;
 
 /// Create, list or revoke passwords for Subsonic apps
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam app-password create phone\n  jam app-password list")]
-pub(crate) struct AppPasswordArgs {
+pub struct AppPasswordArgs {
     #[command(subcommand)]
-    pub verb: Option<AppPasswordVerb>,
+    pub(crate) verb: Option<AppPasswordVerb>,
 }
 
 #[derive(Subcommand, Debug)]

@@ -3,20 +3,20 @@
 use std::time::Duration;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::offline::ledger::now_unix;
+use jam_listener::options::Options;
 use jam_proto::ids::RoomCode;
 use jam_proto::limits::INVITE_SECS_MAX;
 use jam_proto::people::Purpose;
 use jam_proto::rules::{MemberChange, Role};
 use jam_proto::wire::v1::SubmitReply;
+use jam_screen::commands::JobKind;
 use serde_json::Value;
 
 use super::invites;
 use super::member::{self, MemberArgs};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::offline::ledger::now_unix;
-use crate::options::Options;
 
 /// As for `jam invite`. An older cluster does not tell how many uses were left.
 const USES_DEFAULT: u32 = 100;
@@ -26,7 +26,7 @@ const LIFETIME_SECS_MIN: i64 = 3600;
 /// Ban somebody from a room, and replace its guest links
 #[derive(Args, Debug)]
 #[command(allow_missing_positional = true, after_help = "Example:\n  jam ban sam")]
-pub(crate) struct BanArgs {
+pub struct BanArgs {
     #[command(flatten)]
     pub member: MemberArgs,
 }

@@ -1,18 +1,17 @@
 //! What the commands about people share: calls of the `Accounts` service, and how their answers are shown.
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::Signed;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::Person;
 use jam_proto::wire::v1::accounts_client::AccountsClient;
 use serde_json::{Value, json};
 use tonic::{Response, Status};
 
-use crate::error::Failure;
-use crate::net::connection::Signed;
-use crate::options::Options;
-use crate::print::text;
-
 /// A question, at any of the servers that were given: an admin token counts at one of them only.
-pub(in crate::commands) async fn ask<T>(
+pub async fn ask<T>(
     options: &Options,
     what: &str,
     call: impl AsyncFn(AccountsClient<Signed>) -> Result<Response<T>, Status>,
@@ -22,7 +21,7 @@ pub(in crate::commands) async fn ask<T>(
 }
 
 /// A change, in the same way.
-pub(in crate::commands) async fn change<T>(
+pub async fn change<T>(
     options: &Options,
     what: &str,
     call: impl AsyncFn(AccountsClient<Signed>) -> Result<Response<T>, Status>,

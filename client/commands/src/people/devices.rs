@@ -1,6 +1,10 @@
 //! `jam devices`
 
 use clap::{Args, Subcommand};
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::dates::zoned;
+use jam_listener::print::text;
 use jam_proto::wire::v1::{Device, LogOutRequest};
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
@@ -9,21 +13,17 @@ use super::account::{login, me};
 use super::calls::{change, is_id, only, short, show_all};
 use super::logout::log_out;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::dates::zoned;
-use crate::print::text;
 
 /// List the devices on which you are logged in, or log one out
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam devices\n  jam devices forget kitchen")]
-pub(crate) struct DevicesArgs {
+pub struct DevicesArgs {
     #[command(subcommand)]
     pub verb: Option<DevicesVerb>,
 }
 
 #[derive(Subcommand, Debug)]
-pub(crate) enum DevicesVerb {
+pub enum DevicesVerb {
     /// Log out one of your devices
     #[command(visible_alias = "remove", after_help = "Example:\n  jam devices forget kitchen")]
     Forget {

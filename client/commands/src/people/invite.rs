@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use jam_listener::error::Failure;
+use jam_listener::options::room_arg::RoomArg;
+use jam_listener::options::target::Target;
 use jam_proto::people::{Purpose, Role};
+use jam_screen::commands::JobKind;
 
 use super::invites;
 use crate::common::run::{Context, Run};
 use crate::common::values;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::room_arg::RoomArg;
-use crate::options::target::Target;
 
 /// Create an invite link and a QR code for guests
 #[derive(Args, Debug, Clone)]

@@ -5,37 +5,37 @@ use std::time::Duration;
 
 use clap::builder::TypedValueParser;
 use clap::{Args, Subcommand};
+use jam_listener::error::{Failure, malformed};
+use jam_listener::net::connection::{ClusterConnection, NodeClient};
+use jam_listener::net::invite_link::{self, InviteLink};
+use jam_listener::net::reachable;
+use jam_listener::options::Options;
+use jam_listener::print::dates::minute;
+use jam_listener::print::text;
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::InviteSecret;
 use jam_proto::settings::Cap;
 use jam_proto::wire::v1::{
     Invite, InviteReply, InviteRequest, ListInvitesRequest, WithdrawRequest,
 };
+use jam_screen::commands::JobKind;
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use serde_json::{Value, json};
 
 use super::calls::{ask, change, is_id, only, short, show_all};
 use crate::common::run::{Context, Run};
-use crate::error::{Failure, malformed};
-use crate::join::JobKind;
-use crate::net::connection::{ClusterConnection, NodeClient};
-use crate::net::invite_link::{self, InviteLink};
-use crate::net::reachable;
-use crate::options::Options;
-use crate::print::dates::minute;
-use crate::print::text;
 
 /// List your open invites, or withdraw one
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam invites\n  jam invites withdraw 3f9a1c20")]
-pub(crate) struct InvitesArgs {
+pub struct InvitesArgs {
     #[command(subcommand)]
     pub verb: Option<InvitesVerb>,
 }
 
 #[derive(Subcommand, Debug)]
-pub(crate) enum InvitesVerb {
+pub enum InvitesVerb {
     /// Withdraw an invite; people who have already used it stay
     #[command(visible_alias = "remove", after_help = "Example:\n  jam invites withdraw 3f9a1c20")]
     Withdraw {
@@ -157,7 +157,7 @@ pub(super) async fn make_with(
 }
 
 /// Of a shared link.
-pub(in crate::commands) fn secret_in(reply: &InviteReply) -> Result<InviteSecret, Failure> {
+pub fn secret_in(reply: &InviteReply) -> Result<InviteSecret, Failure> {
     InviteSecret::from_wire(&reply.secret).map_err(|_| malformed("a link without a secret"))
 }
 
@@ -171,14 +171,14 @@ pub(super) fn address_for_guests(cluster: &ClusterConnection) -> Result<String, 
 }
 
 /// Lines of black on white, whatever colours the terminal has.
-pub(in crate::commands) fn qr_code(link: &str) -> Option<String> {
+pub fn qr_code(link: &str) -> Option<String> {
     let code = QrCode::with_error_correction_level(link, EcLevel::L).ok()?;
     let drawn = code.render::<Dense1x2>().build();
     Some(drawn.lines().map(|line| format!("\x1b[30;107m{line}\x1b[0m\n")).collect())
 }
 
 /// The one that ends first comes first.
-pub(in crate::commands) async fn open(options: &Options) -> Result<Vec<Invite>, Failure> {
+pub async fn open(options: &Options) -> Result<Vec<Invite>, Failure> {
     let asked = ask(options, "the invites", async |mut node| {
         node.list_invites(ListInvitesRequest {}).await
     });
@@ -201,6 +201,6 @@ fn purpose_of(invite: &Invite) -> (&'static str, Option<String>) {
     }
 }
 
-pub(crate) fn uses() -> impl TypedValueParser<Value = u32> {
+pub fn uses() -> impl TypedValueParser<Value = u32> {
     clap::value_parser!(u32).range(1..=Cap::InviteUses.ceiling() as i64)
 }

@@ -1,12 +1,12 @@
 //! `jam kick`
 
 use clap::Args;
+use jam_listener::error::Failure;
 use jam_proto::rules::MemberChange;
+use jam_screen::commands::JobKind;
 
 use super::member::{self, MemberArgs};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
 
 /// Remove somebody from a room; they can return with an invite
 #[derive(Args, Debug)]
@@ -14,7 +14,7 @@ use crate::join::JobKind;
     allow_missing_positional = true,
     after_help = "Example:\n  jam kick sam\n\nName yourself to leave a room."
 )]
-pub(crate) struct KickArgs {
+pub struct KickArgs {
     #[command(flatten)]
     pub member: MemberArgs,
 }

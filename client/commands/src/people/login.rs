@@ -3,20 +3,20 @@
 mod code;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
 use jam_proto::wire::v1::Credentials;
 
 use super::admit::{Way, admit_and_tell};
 use super::passwords::{DeviceArgs, Passwords};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::options::Options;
 
 /// Log in on this device
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam login ann\n  jam login ann --device kitchen --password-file secret.txt\n  jam login --code"
 )]
-pub(crate) struct LoginArgs {
+pub struct LoginArgs {
     /// The name of your account [default: --user]
     pub name: Option<String>,
     #[command(flatten)]

@@ -1,19 +1,19 @@
 //! `jam logout`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
 use jam_proto::wire::v1::LogOutRequest;
 use serde_json::json;
 
 use super::account::{end_login, forget_login, login};
 use super::calls::change;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::options::Options;
 
 /// Log out on this device; a guest's identity is deleted
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam logout\n  jam logout --everywhere")]
-pub(crate) struct LogoutArgs {
+pub struct LogoutArgs {
     /// Log out on all your devices
     #[arg(long)]
     pub everywhere: bool,

@@ -3,21 +3,21 @@
 mod export;
 
 use clap::{Args, Subcommand};
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
 use jam_proto::wire::v1::RenameRequest;
 use jam_proto::wire::v1::forget_request::Who;
 use serde_json::json;
 
 use super::account::{forget, forget_login, login};
 use super::calls::change;
-use crate::commands::podcasts;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::options::Options;
+use crate::podcasts;
 
 /// Change your name, export your data, or delete your account
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam me export")]
-pub(crate) struct MeArgs {
+pub struct MeArgs {
     #[command(subcommand)]
     pub verb: MeVerb,
 }

@@ -3,6 +3,10 @@
 use std::collections::BTreeSet;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::{Options, RoomArg};
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::ids::{RoomCode, check_user_name};
@@ -10,13 +14,9 @@ use jam_proto::rules::{Access, MemberChange, Role};
 use jam_proto::wire::v1::SubmitReply;
 use serde_json::Value;
 
-use crate::commands::schedules;
 use crate::common::edit::{Edit, Editor, edit_json};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::{Options, RoomArg};
-use crate::print::output::Output;
-use crate::print::text;
+use crate::schedules;
 
 /// Fewer characters of an id could be somebody's name.
 const ID_CHARS_MIN: usize = 8;

@@ -1,6 +1,8 @@
 //! `jam passwd`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
 use jam_proto::wire::v1::{Credentials, SetPasswordRequest};
 use serde_json::json;
 
@@ -9,15 +11,13 @@ use super::admit::{Way, admit_and_tell, parse};
 use super::calls::change;
 use super::passwords::{DeviceArgs, Passwords};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::options::Options;
 
 /// Change your password, and log out on your other devices
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam passwd\n  jam passwd --reset 'https://jam.example.net/reset#…'\n\nA file or standard input has the old password on its first line and the new one on its second.\nWith --reset it has the new one only."
 )]
-pub(crate) struct PasswdArgs {
+pub struct PasswdArgs {
     /// The link that an operator made with `jam people reset`, if you have lost your password
     #[arg(long, value_name = "LINK", hide_env_values = true)]
     pub reset: Option<String>,

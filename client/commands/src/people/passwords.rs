@@ -5,10 +5,9 @@ use std::io::{BufRead, BufReader, Read, stdin};
 use std::path::PathBuf;
 
 use clap::Args;
-
-use crate::error::Failure;
-use crate::options::Options;
-use crate::surroundings::is_stdin_terminal;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::surroundings::is_stdin_terminal;
 
 /// More than two passwords may have.
 const BYTES_MAX: u64 = 3000;

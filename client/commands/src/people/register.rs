@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use jam_listener::error::Failure;
 use jam_proto::wire::v1::Credentials;
 
 use super::admit::{Way, admit_and_tell, parse};
 use super::passwords::{DeviceArgs, Passwords};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
 
 /// Create an account, and log in on this device
 #[derive(Args, Debug, Clone)]

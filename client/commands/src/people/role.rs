@@ -1,14 +1,14 @@
 //! `jam role`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::complete;
 use jam_proto::rules::{MemberChange, Role};
+use jam_screen::commands::JobKind;
 
 use super::member;
 use crate::common::run::{Context, Run};
 use crate::common::values::room_and_two;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::complete;
 
 /// Give somebody a role in a room
 #[derive(Args, Debug)]
@@ -16,7 +16,7 @@ use crate::options::complete;
     override_usage = "jam role [OPTIONS] [ROOM] <PERSON> <ROLE>",
     after_help = "Examples:\n  jam role sam dj\n  jam role \"Friday night\" bob owner      hand the room over; you stay as a DJ"
 )]
-pub(crate) struct RoleArgs {
+pub struct RoleArgs {
     /// The person, by name or by the id that `jam room` shows, and listener, guest, dj or owner. A room may come before them
     #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms())]
     pub words: Vec<String>,

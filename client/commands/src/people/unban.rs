@@ -1,17 +1,17 @@
 //! `jam unban`
 
 use clap::Args;
+use jam_listener::error::Failure;
 use jam_proto::rules::MemberChange;
+use jam_screen::commands::JobKind;
 
 use super::member::{self, MemberArgs};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
 
 /// Lift a ban
 #[derive(Args, Debug)]
 #[command(allow_missing_positional = true, after_help = "Example:\n  jam unban sam")]
-pub(crate) struct UnbanArgs {
+pub struct UnbanArgs {
     #[command(flatten)]
     pub member: MemberArgs,
 }

@@ -1,17 +1,17 @@
 //! `jam whoami`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_screen::commands::JobKind;
 
 use super::account::me;
 use super::calls::{person_json, person_text};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
 
 /// Show who you are logged in as
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam whoami")]
-pub(crate) struct WhoamiArgs;
+pub struct WhoamiArgs;
 
 impl Run for WhoamiArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {

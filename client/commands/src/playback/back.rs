@@ -1,18 +1,18 @@
 //! `jam back`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
+use jam_screen::commands::JobKind;
 
 use crate::common::edit::Editor;
 use crate::common::room_hint::RoomHint;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::RoomArg;
 
 /// Go back to the start of the previous song
 #[derive(Args, Debug)]
 #[command(visible_alias = "prev", alias = "previous", after_help = "Example:\n  jam back")]
-pub(crate) struct BackArgs {
+pub struct BackArgs {
     #[command(flatten)]
     pub room: RoomArg,
 }

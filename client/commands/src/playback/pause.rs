@@ -1,17 +1,17 @@
 //! `jam pause`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
+use jam_screen::commands::JobKind;
 
 use crate::common::edit::Editor;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::RoomArg;
 
 /// Pause the music
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam pause")]
-pub(crate) struct PauseArgs {
+pub struct PauseArgs {
     #[command(flatten)]
     pub room: RoomArg,
 }

@@ -5,25 +5,25 @@ use std::path::PathBuf;
 
 use clap::Args;
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::options::value_sources::ValueSources;
+use jam_listener::options::{Entries, Options, complete};
+use jam_listener::print::output::Output;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::order::RowId;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
-use crate::commands::queue::add::words::{Meaning, search_advice};
-use crate::commands::queue::add::{self, items};
 use crate::common::add_items::{AddItems, ItemFlags};
 use crate::common::edit::{Edit, Editor, song_of};
 use crate::common::order_editor::{OrderEditor, song};
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::target::Target;
-use crate::options::value_sources::ValueSources;
-use crate::options::{Entries, Options, complete};
-use crate::print::output::Output;
+use crate::queue::add::words::{Meaning, search_advice};
+use crate::queue::add::{self, items};
 
 /// Start the music, or play a song, an album, an artist or a playlist now
 #[derive(Args, Debug)]
@@ -31,7 +31,7 @@ use crate::print::output::Output;
     override_usage = "jam play [OPTIONS] [ROOM] [ENTRY|ID|FILE|WORDS]...",
     after_help = "Examples:\n  jam play\n  jam play 17       play this song of the queue now\n  jam play ABCD-EFGH-JKMN 17\n  jam play blue hour\n  jam play 80s --shuffle\n  jam play --shuffle     the whole library\n  jam play song-12\n\nWords search the library only at a terminal, and a number is always an entry. Otherwise, use\n`jam play --find WORDS`."
 )]
-pub(crate) struct PlayArgs {
+pub struct PlayArgs {
     #[command(flatten)]
     pub sources: ValueSources,
     /// An entry number or a row id from `jam queue --all`, ids of the library, files, or words. A room may come before it
@@ -43,7 +43,7 @@ pub(crate) struct PlayArgs {
 
 // The flags of `jam add`, with a help of their own.
 #[derive(Args, Debug, Default)]
-pub(crate) struct PlayFlags {
+pub struct PlayFlags {
     /// Play the library's best match for these words
     #[arg(long, value_name = "WORDS", num_args = 1..)]
     find: Vec<String>,

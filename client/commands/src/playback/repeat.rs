@@ -1,21 +1,21 @@
 //! `jam repeat`
 
 use clap::{Args, ValueEnum};
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::room_arg::RoomArg;
+use jam_listener::options::target::Target;
+use jam_listener::print::fields::repeat_name;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::event::Repeat;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use crate::common::edit::{Edit, Editor};
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::options::room_arg::RoomArg;
-use crate::options::target::Target;
-use crate::print::fields::repeat_name;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// Repeat all songs, the current song, or nothing
 #[derive(Args, Debug)]
@@ -23,7 +23,7 @@ use crate::print::text;
     allow_missing_positional = true,
     after_help = "Examples:\n  jam repeat          show the mode\n  jam repeat all\n  jam repeat one      until somebody skips the song\n  jam repeat ABCD-EFGH-JKMN off"
 )]
-pub(crate) struct RepeatArgs {
+pub struct RepeatArgs {
     #[command(flatten)]
     pub room: RoomArg,
     /// What to repeat

@@ -1,12 +1,12 @@
 //! `jam seek`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::{RoomArg, SeekTo};
+use jam_screen::commands::JobKind;
 
 use crate::common::edit::Editor;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::{RoomArg, SeekTo};
 
 /// Move to a position in the current song
 #[derive(Args, Debug)]
@@ -14,7 +14,7 @@ use crate::options::{RoomArg, SeekTo};
     allow_missing_positional = true,
     after_help = "Examples:\n  jam seek 1:30\n  jam seek +10\n  jam seek -5\n  jam seek 50%\n  jam seek ABCD-EFGH-JKMN 90.250"
 )]
-pub(crate) struct SeekArgs {
+pub struct SeekArgs {
     #[command(flatten)]
     pub room: RoomArg,
     /// A position (90, 1:30 or 1:30.250), an offset from the current one (+10 or -5), or a percentage of the song (50%)

@@ -1,14 +1,14 @@
 //! `jam skip`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
 use jam_proto::ids::EntryId;
+use jam_screen::commands::JobKind;
 
 use crate::common::edit::Editor;
 use crate::common::room_hint::RoomHint;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::RoomArg;
 
 /// Skip the current song; two people who skip at the same time skip one song
 #[derive(Args, Debug)]
@@ -16,7 +16,7 @@ use crate::options::RoomArg;
     visible_alias = "next",
     after_help = "Examples:\n  jam skip\n  jam skip ABCD-EFGH-JKMN --entry 17"
 )]
-pub(crate) struct SkipArgs {
+pub struct SkipArgs {
     #[command(flatten)]
     pub room: RoomArg,
     /// Skip only if this entry is still the current one [default: the entry that is current now]

@@ -1,17 +1,17 @@
 //! `jam toggle`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
+use jam_screen::commands::JobKind;
 
 use crate::common::edit::Editor;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::RoomArg;
 
 /// Pause the music, or start it if it is paused
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam toggle")]
-pub(crate) struct ToggleArgs {
+pub struct ToggleArgs {
     #[command(flatten)]
     pub room: RoomArg,
 }

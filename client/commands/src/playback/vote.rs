@@ -1,7 +1,11 @@
 //! `jam vote`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
+use jam_listener::print::text;
 use jam_proto::ids::EntryId;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use crate::common::edit::Editor;
@@ -9,17 +13,13 @@ use crate::common::order_editor::OrderEditor;
 use crate::common::room_hint::RoomHint;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::RoomArg;
-use crate::print::text;
 
 /// Vote to skip the current song
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam vote\n  jam vote --undo\n\nVotes needed: 2 of 2, half of the people in a room of up to ten, 7 of 20, and 9 of 40."
 )]
-pub(crate) struct VoteArgs {
+pub struct VoteArgs {
     #[command(flatten)]
     pub room: RoomArg,
     /// Vote only if this entry is still the current one [default: the entry that is current now]

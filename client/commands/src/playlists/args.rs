@@ -3,9 +3,8 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, value_parser};
-
-use crate::options::complete;
-use crate::options::room_arg::RoomArg;
+use jam_listener::options::complete;
+use jam_listener::options::room_arg::RoomArg;
 
 const SMART_HELP: &str = "\
 Examples:

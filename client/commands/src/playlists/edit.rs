@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::BATCH_MAX;
 use jam_proto::wire::v1::{self as wire, ChangePlaylistRequest, Playlist, PlaylistEdit};
@@ -12,9 +15,6 @@ use super::service::{Service, row_of};
 use super::show::{playlist_json, summary};
 use crate::common::order::show::tell_wait;
 use crate::common::room_library;
-use crate::error::Failure;
-use crate::options::target::Target;
-use crate::print::text;
 
 impl Service<'_> {
     pub(super) async fn create_and_print(

@@ -1,41 +1,41 @@
 //! `jam follow` and `jam unfollow`
 
 use clap::Args;
+use jam_listener::error::Failure;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::User;
 use jam_proto::wire::v1::Row;
+use jam_screen::commands::JobKind;
 
 use super::args::Page;
 use super::names::id_in;
 use super::service::Service;
 use crate::common::catalog::is_id;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
 
 /// Follow a person or an artist, or list those that you follow
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam follow sam\n  jam follow --type artist new order\n  jam follow"
 )]
-pub(crate) struct FollowArgs {
+pub struct FollowArgs {
     /// A name or an id
-    pub name: Vec<String>,
+    pub(crate) name: Vec<String>,
     /// What the name stands for [default: an account of that name, else an artist]
     #[arg(long = "type", value_name = "TYPE", value_parser = ["person", "artist"])]
-    pub kind: Option<String>,
+    pub(crate) kind: Option<String>,
 }
 
 /// Stop following a person or an artist
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam unfollow sam")]
-pub(crate) struct UnfollowArgs {
+pub struct UnfollowArgs {
     /// A name or an id
     #[arg(required = true)]
-    pub name: Vec<String>,
+    pub(crate) name: Vec<String>,
     /// What the name stands for [default: an account of that name, else an artist]
     #[arg(long = "type", value_name = "TYPE", value_parser = ["person", "artist"])]
-    pub kind: Option<String>,
+    pub(crate) kind: Option<String>,
 }
 
 impl Run for FollowArgs {

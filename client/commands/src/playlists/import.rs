@@ -6,6 +6,8 @@ use std::path::Path;
 
 use jam_files::lists::{self, Format, itunes};
 use jam_files::{location, table};
+use jam_listener::error::{Failure, malformed};
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::REQUEST_BYTES_MAX;
 use jam_proto::playlists::{ENTRIES_MAX, LIKES, NAME_BYTES_MAX};
@@ -18,8 +20,6 @@ use super::args::{ImportArgs, Which};
 use super::service::Service;
 use super::show::{playlist_json, summary};
 use crate::common::catalog::PAGE_ROWS;
-use crate::error::{Failure, malformed};
-use crate::print::text;
 
 /// The tag and the length of a song in a request.
 const FRAMING_BYTES: usize = 4;

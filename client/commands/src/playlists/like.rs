@@ -1,27 +1,27 @@
 //! `jam like` and `jam unlike`
 
 use clap::Args;
+use jam_listener::error::Failure;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::Row;
+use jam_screen::commands::JobKind;
 
 use super::names::phrases;
 use super::service::Service;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
 
 /// Like a song, or save an album
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam like\n  jam like blue monday\n  jam like --type album homogenic"
 )]
-pub(crate) struct LikeArgs {
+pub struct LikeArgs {
     /// Ids, or words [default: the current song]
     #[arg(value_name = "ID")]
-    pub ids: Vec<String>,
+    pub(crate) ids: Vec<String>,
     /// What the words name
     #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist"], default_value = "song")]
-    pub kind: String,
+    pub(crate) kind: String,
 }
 
 /// Take a like back
@@ -29,7 +29,7 @@ pub(crate) struct LikeArgs {
 #[command(
     after_help = "Examples:\n  jam unlike\n  jam unlike \"Blue Monday\"\n\nGive an id or the whole title."
 )]
-pub(crate) struct UnlikeArgs {
+pub struct UnlikeArgs {
     #[command(flatten)]
     like: LikeArgs,
 }

@@ -1,18 +1,18 @@
 //! `jam likes`, and how the commands for likes and follows find and mark things.
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::print::output::UNCHANGED;
+use jam_listener::print::rows;
 use jam_proto::playlists::User;
 use jam_proto::wire::v1::Row;
+use jam_screen::commands::JobKind;
 
 use super::args::{Page, Which};
 use super::names::{is_named, only};
 use super::service::{Service, row_of};
 use crate::common::catalog::is_id;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::print::output::UNCHANGED;
-use crate::print::rows;
 
 const NONE: &str = "none yet; `jam like` and `jam follow` add some";
 const LIKED_TYPES: [&str; 5] = ["song", "album", "artist", "playlist", "person"];
@@ -22,12 +22,12 @@ const LIKED_TYPES: [&str; 5] = ["song", "album", "artist", "playlist", "person"]
 #[command(
     after_help = "Examples:\n  jam likes\n  jam likes --type artist\n  jam playlist play likes"
 )]
-pub(crate) struct LikesArgs {
+pub struct LikesArgs {
     /// What to list [default: all types, but only songs with --json]
     #[arg(long = "type", value_name = "TYPE", value_parser = LIKED_TYPES)]
-    pub kind: Option<String>,
+    pub(crate) kind: Option<String>,
     #[command(flatten)]
-    pub page: Page,
+    pub(crate) page: Page,
 }
 
 impl Run for LikesArgs {

@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::{IMPORT_BATCH_MAX, RATINGS_MAX};
 use jam_proto::wire::v1::ratings_client::RatingsClient;
@@ -19,8 +21,6 @@ use self::sources::{Export, Marked, Subject};
 use super::service::Service;
 use crate::common::once;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::print::text;
 
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
 /// So many rows with the largest tags fit into one answer.
@@ -31,22 +31,22 @@ const PAGE_RATINGS: u32 = 200;
 #[command(
     after_help = "Examples:\n  jam import https://ann@music.example.net\n  jam import Library.xml --dry-run\n\nEach import replaces the last one. `jam playlist import` reads playlists."
 )]
-pub(crate) struct MoveInArgs {
+pub struct MoveInArgs {
     /// A Subsonic server's URL, or a library that iTunes or Apple Music exported as XML
     #[arg(value_name = "URL|FILE", required_unless_present = "undo")]
-    pub source: Option<PathBuf>,
+    pub(crate) source: Option<PathBuf>,
     /// Your name at that server [default: the one in the URL]
     #[arg(long, value_name = "NAME")]
-    pub subsonic_user: Option<String>,
+    pub(crate) subsonic_user: Option<String>,
     /// A file with your password there [default: ask, or read standard input]
     #[arg(long, value_name = "FILE", alias = "password-file")]
-    pub subsonic_password_file: Option<PathBuf>,
+    pub(crate) subsonic_password_file: Option<PathBuf>,
     /// Report what would be imported, and change nothing
     #[arg(long)]
-    pub dry_run: bool,
+    pub(crate) dry_run: bool,
     /// Remove what you have imported
     #[arg(long, conflicts_with_all = ["source", "dry_run"])]
-    pub undo: bool,
+    pub(crate) undo: bool,
 }
 
 impl Run for MoveInArgs {

@@ -2,6 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use jam_listener::error::Failure;
+use jam_listener::options::Entries;
+use jam_listener::options::target::Target;
+use jam_listener::print::{rows, text};
+use jam_listener::songs::order::Plan;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::library::Selection;
@@ -16,11 +21,6 @@ use crate::common::file_failures::tell_skipped;
 use crate::common::hosted;
 use crate::common::hosted::folders::MusicFolders;
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::Entries;
-use crate::options::target::Target;
-use crate::print::{rows, text};
-use crate::songs::order::Plan;
 
 /// An error names so many candidates.
 const NAMED_MAX: usize = 5;

@@ -5,6 +5,8 @@ mod record;
 
 use std::path::Path;
 
+use jam_listener::error::Failure;
+use jam_listener::print::{rows, text};
 use jam_proto::wire::v1::{self as wire, Playlist};
 use jam_world::system;
 
@@ -12,8 +14,6 @@ use self::plan::{Candidate, Plan};
 use self::record::{Record, Records};
 use super::args::Page;
 use super::service::{Service, row_of};
-use crate::error::Failure;
-use crate::print::{rows, text};
 
 /// The import of one file.
 pub(super) struct Import {

@@ -1,9 +1,8 @@
 //! The rules of a smart playlist as people type and read them. The node checks what they mean.
 
+use jam_listener::error::Failure;
+use jam_listener::print::text;
 use jam_proto::wire::v1::{SmartRule, SmartRules};
-
-use crate::error::Failure;
-use crate::print::text;
 
 /// Only to notice a second rule within a value.
 const FIELDS: &str = "title artist album album-artist genre text year rating plays tempo length track disc liked played added";

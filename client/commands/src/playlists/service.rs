@@ -1,5 +1,9 @@
 //! Calls of the `Playlists` service, with retries and paging.
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::{NodeClient, Signed};
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::playlists_client::PlaylistsClient;
 use jam_proto::wire::v1::{self as wire, Playlist, PlaylistEdit, PlaylistEntry, Row};
@@ -8,10 +12,6 @@ use tonic::{Response, Status};
 use super::args::Page;
 use crate::common::catalog::{Catalog, PAGE_ROWS};
 use crate::common::once::{self, RequestId};
-use crate::error::Failure;
-use crate::net::connection::{NodeClient, Signed};
-use crate::options::Options;
-use crate::print::output::Output;
 
 /// The longest ids fit into one request so many times.
 const IDS_MAX: usize = 800;

@@ -2,6 +2,10 @@
 
 use std::path::Path;
 
+use jam_listener::error::{Failure, malformed};
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::{rows, text};
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::library::Selection;
 use jam_proto::wire::v1::{Playlist, PlaylistEntry, WatchPlaylistsRequest};
@@ -12,10 +16,6 @@ use super::args::{Page, Which};
 use super::rules;
 use super::service::{Service, row_of, version};
 use crate::common::locations::{self, Song};
-use crate::error::{Failure, malformed};
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::{rows, text};
 
 const NAME_COLUMNS_MAX: usize = 56;
 const ADDRESS_BYTES_MAX: usize = 64 << 10;
@@ -160,10 +160,7 @@ impl Service<'_> {
 }
 
 /// Adds playlists, likes and follows to the object of `jam me export`.
-pub(in crate::commands) async fn add_to_export(
-    options: &Options,
-    all: &mut Value,
-) -> Result<(), Failure> {
+pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
     let (mut service, whole) = (Service::open(options, Output::silent()).await?, Page::default());
     let lists = match service.playlists(false, "", whole).await {
         // A node of an earlier release stores none.

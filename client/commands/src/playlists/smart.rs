@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use jam_files::nsp;
+use jam_listener::error::Failure;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{Playlist, SaveSmartPlaylistRequest, SmartRule, SmartRules};
 
@@ -12,8 +14,6 @@ use super::names::is_id_or_link;
 use super::rules;
 use super::service::{Service, row_of};
 use super::show::{playlist_json, summary};
-use crate::error::Failure;
-use crate::print::text;
 
 impl Service<'_> {
     pub(super) async fn define_smart(&mut self, args: SmartArgs) -> Result<(), Failure> {

@@ -1,5 +1,8 @@
 //! Deleting a playlist, and listing, restoring and erasing deleted ones.
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::{NodeClient, Signed};
+use jam_listener::print::{dates, rows, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playlists::trash::KEEP_DAYS;
 use jam_proto::wire::v1::trash_client::TrashClient;
@@ -11,9 +14,6 @@ use super::names::{id_in, is_named, only};
 use super::service::{PAGE_BYTES_MAX, Service, pages, row_of};
 use super::show::{playlist_json, print_table, summary};
 use crate::common::once;
-use crate::error::Failure;
-use crate::net::connection::{NodeClient, Signed};
-use crate::print::{dates, rows, text};
 
 impl Service<'_> {
     pub(super) async fn delete(&mut self, which: &Which) -> Result<(), Failure> {

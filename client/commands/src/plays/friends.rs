@@ -1,19 +1,19 @@
 //! `jam friends`
 
 use clap::Args;
+use jam_listener::error::Failure;
 use jam_proto::wire::v1 as wire;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::{flat, title};
 use crate::common::run::{Context, Run};
 use crate::common::table::show_rows;
-use crate::error::Failure;
-use crate::join::JobKind;
 
 /// Show what people are listening to, if they share it
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam friends")]
-pub(crate) struct FriendsArgs;
+pub struct FriendsArgs;
 
 impl Run for FriendsArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {

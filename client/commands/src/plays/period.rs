@@ -4,10 +4,9 @@ use std::ops::Range;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::Args;
+use jam_listener::print::dates::{self, local, zoned};
 use jam_proto::plays::Month;
 use jiff::tz::TimeZone;
-
-use crate::print::dates::{self, local, zoned};
 
 const DAY_SECS: i64 = 24 * 3600;
 /// What a date leaves out is taken from this.

@@ -1,26 +1,26 @@
 //! `jam privacy`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::print::text;
 use jam_proto::wire::v1 as wire;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::print::text;
 
 /// Turn your history off, or share what you are listening to
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam privacy\n  jam privacy history off\n  jam privacy listening-now on"
 )]
-pub(crate) struct PrivacyArgs {
+pub struct PrivacyArgs {
     /// What to change
     #[arg(value_parser = ["history", "listening-now"], requires = "value")]
-    pub setting: Option<String>,
+    pub(crate) setting: Option<String>,
     /// Its new value
     #[arg(value_parser = ["on", "off"])]
-    pub value: Option<String>,
+    pub(crate) value: Option<String>,
 }
 
 impl Run for PrivacyArgs {

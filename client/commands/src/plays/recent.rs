@@ -1,26 +1,26 @@
 //! `jam recent`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::print::{dates, text};
 use jam_proto::wire::v1 as wire;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::{NO_PLAYS, connect, flat, title};
 use crate::common::run::{Context, Run};
 use crate::common::table::show_rows;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::print::{dates, text};
 
 /// List the songs that you or a room heard last
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam recent\n  jam recent \"Friday night\" --limit 100")]
-pub(crate) struct RecentArgs {
+pub struct RecentArgs {
     /// A room [default: your own plays, in all rooms]
     #[arg(value_name = "ROOM")]
-    pub room: Option<String>,
+    pub(crate) room: Option<String>,
     /// List at most this number of songs
     #[arg(long, default_value_t = 20, value_name = "N")]
-    pub limit: usize,
+    pub(crate) limit: usize,
 }
 
 impl Run for RecentArgs {

@@ -1,14 +1,19 @@
 //! `jam report plays`: a set list or the split of a pool, as a table, JSON or CSV.
 
-pub(crate) mod args;
+pub mod args;
 mod royalties;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use jam_files::shares::Shares;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::{dates, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{self as wire, CountedSong, PlayLine, PoolShare};
+use jam_screen::commands::JobKind;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
@@ -17,11 +22,6 @@ use self::royalties::Payout;
 use super::{NO_PLAYS, connect, remark_months, with_months};
 use crate::common::run::{Context, Run};
 use crate::common::table::show_rows;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::{dates, text};
 
 const LINE_COLUMNS: [&str; 11] = [
     "played",

@@ -3,28 +3,28 @@
 use std::time::Duration;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::print::{dates, text};
 use jam_proto::wire::v1 as wire;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::period::PeriodArgs;
 use super::{NO_PLAYS, flat, remark_months, title, with_months};
 use crate::common::run::{Context, Run};
 use crate::common::table::show_rows;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::print::{dates, text};
 
 /// Show your top songs, artists and genres
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam stats\n  jam stats --from 4weeks\n  jam stats --from 2026 --to 2026"
 )]
-pub(crate) struct StatsArgs {
+pub struct StatsArgs {
     #[command(flatten)]
-    pub period: PeriodArgs,
+    pub(crate) period: PeriodArgs,
     /// List at most this number of each, up to 500
     #[arg(long, default_value_t = 10, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=500))]
-    pub limit: u32,
+    pub(crate) limit: u32,
 }
 
 impl Run for StatsArgs {

@@ -10,12 +10,12 @@ use clap::{Args, Subcommand};
     alias = "podcasts",
     after_help = "Examples:\n  jam podcast subscribe https://example.com/feed.xml\n  jam podcast add emma.m4b\n  jam podcast episodes\n  jam podcast play emma"
 )]
-pub(crate) struct PodcastArgs {
+pub struct PodcastArgs {
     #[command(subcommand)]
-    pub verb: Option<PodcastVerb>,
+    pub(crate) verb: Option<PodcastVerb>,
     /// Fetch from this host although it is private or local; `subscribe`, `import` and `refresh SHOW` remember it
     #[arg(long, global = true, value_name = "HOST", value_delimiter = ',', value_parser = jam_podcasts::target::parse_allowed)]
-    pub allow_host: Vec<String>,
+    pub(crate) allow_host: Vec<String>,
 }
 
 #[derive(Subcommand, Debug)]

@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
 use jam_proto::shard::Shard;
 use serde::{Deserialize, Serialize};
 
 use super::store::{Store, Subscription};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::output::Output;
 
 /// By the id of their account, in hex.
 #[derive(Default, Serialize, Deserialize)]
-pub(in crate::commands) struct Subscriptions(BTreeMap<String, Vec<Subscription>>);
+pub struct Subscriptions(BTreeMap<String, Vec<Subscription>>);
 
 impl Subscriptions {
     /// Those on this machine that belong to accounts of this cluster.

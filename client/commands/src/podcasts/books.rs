@@ -6,6 +6,10 @@ use std::path::{Path, PathBuf};
 
 use futures_util::FutureExt;
 use jam_files::convert::{Convertible, Ffmpeg};
+use jam_listener::error::Failure;
+use jam_listener::print::text;
+use jam_listener::songs::order::Plan;
+use jam_listener::songs::prepare::unsupported;
 use jam_media::{Header, Limits};
 use jam_podcasts::split::{self, PART_MS_MAX, Part};
 use jam_proto::limits::SONG_SECS_MAX;
@@ -16,10 +20,6 @@ use super::index::wire_chapters;
 use super::service::{Service, blocking, failure};
 use super::transfer;
 use crate::common::file_failures::tell_skipped;
-use crate::error::Failure;
-use crate::print::text;
-use crate::songs::order::Plan;
-use crate::songs::prepare::unsupported;
 
 const LIMITS: Limits = Limits { secs_max: 100 * 3600 };
 

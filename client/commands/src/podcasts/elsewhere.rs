@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::wire::v1::PodcastShow;
 
 use super::service::Service;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// An export needs no cluster, so it does not wait long for one.
 const EXPORT_WAIT: Duration = Duration::from_secs(5);

@@ -8,6 +8,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_podcasts::feed::{Episode, Feed};
 use jam_podcasts::opml::{self, Outline};
 use jam_podcasts::{key, target};
@@ -19,10 +23,6 @@ use super::reading::read_feed;
 use super::service::{Service, blocking, failure};
 use super::store::{Store, Subscription};
 use super::{elsewhere, transfer};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::text;
 
 const LATEST_DEFAULT: u16 = 3;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3600);
@@ -138,10 +138,7 @@ pub(super) async fn refresh(
 }
 
 /// The hourly refresh of `jam host`. `tell` gets a failure unless the last round had the same one.
-pub(in crate::commands) async fn keep_refreshing(
-    options: &Options,
-    tell: impl AsyncFn(String),
-) -> Infallible {
+pub async fn keep_refreshing(options: &Options, tell: impl AsyncFn(String)) -> Infallible {
     let options = Options { quiet: true, ..options.clone() };
     let (mut unplayable, mut told) = (BTreeSet::new(), None);
     loop {

@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use jam_listener::error::Failure;
+use jam_listener::print::{episodes, rows, text};
 use jam_podcasts::chapters::Chapter;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{self as wire, Episode, PodcastShow, Row};
@@ -11,8 +13,6 @@ use serde_json::{Value, json};
 
 use super::service::Service;
 use super::store::Subscription;
-use crate::error::Failure;
-use crate::print::{episodes, rows, text};
 
 const TITLE_COLUMNS_MAX: usize = 48;
 const SHOW_COLUMNS_MAX: usize = 24;

@@ -1,6 +1,11 @@
 //! `jam podcast play`, `chapter` and `mark`.
 
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::options::SeekTo;
+use jam_listener::options::target::Target;
+use jam_listener::print::episodes::{chapter_at, progress};
+use jam_listener::print::{rows, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1 as wire;
@@ -14,11 +19,6 @@ use super::{show, transfer};
 use crate::common::edit::Editor;
 use crate::common::once::{self, RequestId};
 use crate::common::room_library;
-use crate::error::Failure;
-use crate::options::SeekTo;
-use crate::options::target::Target;
-use crate::print::episodes::{chapter_at, progress};
-use crate::print::{rows, text};
 
 /// Later than this in a chapter, `previous` goes to its own start.
 const RESTART_AFTER: Flicks = Flicks::from_secs(3);

@@ -1,12 +1,12 @@
 //! Reads a subscription's feed, and follows it to a new address.
 
+use jam_listener::error::Failure;
 use jam_podcasts::feed::{self, Feed};
 use jam_podcasts::fetch::{Limits, Request, Version};
 use jam_podcasts::{Url, target};
 
 use super::service::{blocking, failure};
 use super::store::Subscription;
-use crate::error::Failure;
 
 /// Announced moves that one refresh follows.
 const MOVES_MAX: usize = 3;

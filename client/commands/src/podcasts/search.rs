@@ -1,5 +1,10 @@
 //! Episodes for `jam search`, `jam play` and `jam add`. The library's search has none, and only this machine knows those that are not fetched.
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::rows;
 use jam_proto::wire::v1::Row;
 
 use super::args::PlayEpisodeArgs;
@@ -7,14 +12,9 @@ use super::index::{Index, Listed, has_words, is_show};
 use super::play::play_in;
 use super::service::Service;
 use crate::common::add_items::AddItems;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::rows;
 
 /// The user's own podcasts and books.
-pub(in crate::commands) struct Episodes<'a> {
+pub(crate) struct Episodes<'a> {
     service: Service<'a>,
     index: Index,
 }

@@ -2,6 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
 use jam_proto::time::Flicks;
@@ -12,12 +18,6 @@ use super::store::Store;
 use crate::common::file_failures::ends_all;
 use crate::common::once;
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 const PAGE_EPISODES: u32 = 100;
 

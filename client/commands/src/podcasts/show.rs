@@ -1,5 +1,9 @@
 //! The podcast commands that only print.
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::{episodes, text};
 use jam_podcasts::opml::{self, Outline};
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::{Chapter, PodcastShow};
@@ -8,10 +12,6 @@ use serde_json::{Value, json};
 use super::index::{Index, Listed};
 use super::service::Service;
 use super::store::Store;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::{episodes, text};
 
 const NAME_COLUMNS_MAX: usize = 56;
 const NOTHING_YET: &str =

@@ -6,17 +6,16 @@ use std::io::{self, ErrorKind, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_podcasts::feed::{Episode, Feed};
 use jam_podcasts::fetch::Version;
 use jam_podcasts::known::KnownEpisodes;
 use jam_world::system;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
-
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::text;
 
 const FOLDER: &str = "podcasts";
 const LOCK_POLL: Duration = Duration::from_millis(100);
@@ -67,7 +66,7 @@ fn is_reissue(new: &Episode, old: &Episode) -> bool {
         && (!is_same_file || new.title != old.title)
 }
 
-pub(in crate::commands) struct Store(PathBuf);
+pub(crate) struct Store(PathBuf);
 
 impl Store {
     pub fn of(options: &Options) -> Result<Self, Failure> {

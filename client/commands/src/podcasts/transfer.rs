@@ -4,6 +4,11 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::print::text;
+use jam_listener::songs::order::Plan;
+use jam_listener::songs::prepare::Preparer;
+use jam_listener::songs::upload::upload;
 use jam_podcasts::chapters::{self, Chapter};
 use jam_podcasts::feed::{Episode, redact_chapters};
 use jam_podcasts::fetch::{Limits, Request, Version};
@@ -17,11 +22,6 @@ use super::index::{Listed, wire_chapters};
 use super::service::{Service, blocking, failure};
 use super::store::Subscription;
 use crate::common::progress::Progress;
-use crate::error::Failure;
-use crate::print::text;
-use crate::songs::order::Plan;
-use crate::songs::prepare::Preparer;
-use crate::songs::upload::upload;
 
 pub(super) async fn fetch(
     service: &mut Service<'_>,
@@ -113,7 +113,7 @@ pub(super) async fn keep(
     song.as_own = true;
     // What is no audio may be an error page that repeats the URL, so it is not offered to the node.
     if let Err(refusal) = &song.details {
-        return Err(crate::songs::prepare::unsupported(refusal.clone()));
+        return Err(jam_listener::songs::prepare::unsupported(refusal.clone()));
     }
     let progress = Progress::new(&plan, !service.output.is_json() && !service.options.quiet);
     let bar = progress.song(0, &text::clean(&new.title), song.file.size());

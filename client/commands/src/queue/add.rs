@@ -11,17 +11,17 @@ use std::path::PathBuf;
 
 use clap::Args;
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
+use jam_screen::commands::JobKind;
 
 use self::files::add_files;
 use self::words::{Meaning, search_advice};
 use crate::common::add_items::{AddItems, ItemFlags};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// Add songs to the queue: files, folders, playlists and URLs, or from the library
 #[derive(Args, Debug)]
@@ -29,7 +29,7 @@ use crate::print::text;
     override_usage = "jam add [OPTIONS] [ROOM] <FILE|URL|ID|WORDS>...\n       jam add [OPTIONS] [ROOM] <--find <WORDS>|--item <ID>|--all>",
     after_help = "Examples:\n  jam add song.flac\n  jam add ABCD-EFGH-JKMN --next song.mp3 album/\n  jam add party.m3u8 --dry-run\n  jam add https://example.com/song.mp3\n  jam add blue monday\n  jam add --find \"blue monday\"\n  jam add --item song-17 --next\n  jam add --all --shuffle"
 )]
-pub(crate) struct AddArgs {
+pub struct AddArgs {
     /// Audio files or their URLs, folders, M3U playlists, ids of the library or, at a terminal, words to search for. A room may come before them
     #[arg(required_unless_present_any = ["find", "item", "all"], value_name = "FILE", value_hint = clap::ValueHint::AnyPath)]
     pub words: Vec<PathBuf>,

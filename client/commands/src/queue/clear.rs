@@ -3,8 +3,12 @@
 use std::fmt::Debug;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
+use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::wire::v1::OrderPage;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use crate::common::edit::{Edit, Editor};
@@ -13,15 +17,11 @@ use crate::common::order_editor::OrderEditor;
 use crate::common::room_hint::RoomHint;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::RoomArg;
-use crate::print::text;
 
 /// Remove the requests, the list and the radio; the current song plays on
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam clear\n  jam clear --undo")]
-pub(crate) struct ClearArgs {
+pub struct ClearArgs {
     #[command(flatten)]
     pub room: RoomArg,
     /// Restore what the last `jam clear` removed

@@ -4,6 +4,12 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use jam_link::Address;
+use jam_listener::error::{Failure, malformed};
+use jam_listener::options::target::Target;
+use jam_listener::options::{Options, RoomArg};
+use jam_listener::print::output::Output;
+use jam_listener::print::{rows, text};
+use jam_listener::songs::playlist;
 use jam_proto::event::Entry;
 use jam_proto::library::{ItemId, Selection};
 use jam_proto::wire::v1::{OrderPage, OrderRow};
@@ -14,12 +20,6 @@ use crate::common::order::read;
 use crate::common::room_library;
 use crate::common::run::{Context, Run};
 use crate::common::view::{View, entry_json};
-use crate::error::{Failure, malformed};
-use crate::options::target::Target;
-use crate::options::{Options, RoomArg};
-use crate::print::output::Output;
-use crate::print::{rows, text};
-use crate::songs::playlist;
 
 /// A song of the list.
 struct Record {
@@ -35,7 +35,7 @@ struct Record {
 #[command(
     after_help = "Example:\n  jam export > party.m3u8 && mpv party.m3u8\n\nWhere the nodes need a login, it lists the paths of this machine's music, and otherwise addresses that work for 8 hours."
 )]
-pub(crate) struct ExportArgs {
+pub struct ExportArgs {
     #[command(flatten)]
     pub room: RoomArg,
 }

@@ -1,19 +1,19 @@
 //! `jam history`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::print::fields::EntryField;
+use jam_listener::print::template::Template;
+use jam_listener::print::text;
 use jam_proto::playing::listed;
 use jam_proto::wire::v1::OrderPage;
+use jam_screen::commands::JobKind;
 
 use super::listing::Listing;
 use crate::common::look::LookArgs;
 use crate::common::order::read;
 use crate::common::remarks::Remarks;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::print::fields::EntryField;
-use crate::print::template::Template;
-use crate::print::text;
 
 /// List the songs that were played, oldest first
 #[derive(Args, Debug, Clone)]

@@ -1,6 +1,12 @@
 //! `jam queue`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::fields::EntryField;
+use jam_listener::print::output::Output;
+use jam_listener::print::template::Template;
+use jam_screen::commands::JobKind;
 
 use super::listing::{EMPTY, Listing};
 use crate::common::look::{LookArgs, with_age};
@@ -9,12 +15,6 @@ use crate::common::order::show::{self, Shown};
 use crate::common::room_hint::RoomHint;
 use crate::common::room_library;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::print::fields::EntryField;
-use crate::print::output::Output;
-use crate::print::template::Template;
 
 /// List the queue, the current song first
 #[derive(Args, Debug)]
@@ -22,7 +22,7 @@ use crate::print::template::Template;
     visible_alias = "ls",
     after_help = "Examples:\n  jam queue\n  jam queue --all\n  jam queue --stale\n  jam queue --format '{entry} {artist}: {title}'"
 )]
-pub(crate) struct QueueArgs {
+pub struct QueueArgs {
     #[command(flatten)]
     pub look: LookArgs,
     /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the valid ones

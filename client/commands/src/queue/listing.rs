@@ -1,5 +1,13 @@
 //! Prints the entries of a room, for `jam queue` and `jam history`.
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::fields::EntryField;
+use jam_listener::print::output::Output;
+use jam_listener::print::playing::{name, queue_waits_for};
+use jam_listener::print::template::Template;
+use jam_listener::print::{colour, text};
 use jam_proto::event::Entry;
 use jam_proto::wire::v1::OrderPage;
 use serde_json::Value;
@@ -8,14 +16,6 @@ use crate::common::look::{LookArgs, tell_age, with_age};
 use crate::common::order::show::Shown;
 use crate::common::remarks::Remarks;
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::fields::EntryField;
-use crate::print::output::Output;
-use crate::print::playing::{name, queue_waits_for};
-use crate::print::template::Template;
-use crate::print::{colour, text};
 
 pub(super) const EMPTY: &str = "the queue is empty; `jam add` puts songs into it";
 

@@ -4,10 +4,14 @@ use std::iter::once;
 
 use clap::Args;
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::options::value_sources::ValueSources;
+use jam_listener::options::{RoomArg, complete};
 use jam_proto::command::{Command, Rejection};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::wire::v1::{OrderPage, OrderRow};
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::titles::{self, row_or_title};
@@ -16,10 +20,6 @@ use crate::common::order::{read, show};
 use crate::common::order_editor::{OrderEditor, needs_upgrade, song};
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::value_sources::ValueSources;
-use crate::options::{RoomArg, complete};
 
 /// Move a song within the queue
 #[derive(Args, Debug)]
@@ -28,7 +28,7 @@ use crate::options::{RoomArg, complete};
     allow_missing_positional = true,
     after_help = "Examples:\n  jam move 17 --next\n  jam move \"wooden orchard\" --before 12\n  jam move 17 --after 12\n  jam move ABCD-EFGH-JKMN 17 --to-end"
 )]
-pub(crate) struct MoveArgs {
+pub struct MoveArgs {
     #[command(flatten)]
     pub sources: ValueSources,
     #[command(flatten)]

@@ -1,17 +1,17 @@
 //! `jam note`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::complete;
+use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::ids::EntryId;
+use jam_screen::commands::JobKind;
 
 use crate::common::edit::{Edit, Editor, song_of};
 use crate::common::run::{Context, Run};
 use crate::common::values::room_and_two;
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::complete;
-use crate::print::text;
 
 /// Write a note on a song that you added
 #[derive(Args, Debug)]
@@ -19,7 +19,7 @@ use crate::print::text;
     override_usage = "jam note [OPTIONS] [ROOM] <ENTRY> <TEXT>",
     after_help = "Examples:\n  jam note 17 \"for Sam's birthday\"\n  jam note 17 \"\"          remove the note"
 )]
-pub(crate) struct NoteArgs {
+pub struct NoteArgs {
     /// The entry number from `jam queue`, and a note of up to 140 characters. A room may come before them
     #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms_and_entries())]
     pub words: Vec<String>,

@@ -4,10 +4,17 @@ use std::fmt::Debug;
 
 use clap::Args;
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::net::session::Session;
+use jam_listener::options::target::Target;
+use jam_listener::options::{Entries, Options, complete};
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
 use jam_proto::order::RowId;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::titles;
@@ -15,13 +22,6 @@ use crate::common::edit::{claim, edit_json, finish, song_of};
 use crate::common::order_editor::{OrderEditor, song};
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::net::session::Session;
-use crate::options::target::Target;
-use crate::options::{Entries, Options, complete};
-use crate::print::output::Output;
-use crate::print::text;
 
 /// Remove songs from the queue
 #[derive(Args, Debug)]
@@ -30,7 +30,7 @@ use crate::print::text;
     override_usage = "jam remove [OPTIONS] [ROOM] <ENTRY>...",
     after_help = "Examples:\n  jam remove 17\n  jam remove wooden orchard\n  jam remove ABCD-EFGH-JKMN 3 5-8 l45\n  jam remove --group 17"
 )]
-pub(crate) struct RemoveArgs {
+pub struct RemoveArgs {
     /// Entry numbers (3), ranges of them (5-8), row ids from `jam queue --all`, or a song's title. A room may come before them
     #[arg(required = true, value_name = "ENTRY", add = complete::entries())]
     pub words: Vec<String>,

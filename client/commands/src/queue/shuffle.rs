@@ -3,7 +3,12 @@
 use std::fmt::Debug;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
+use jam_listener::options::target::Target;
+use jam_listener::print::text;
 use jam_proto::command::Command;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use crate::common::edit::{Edit, Editor};
@@ -12,16 +17,11 @@ use crate::common::order_editor::OrderEditor;
 use crate::common::room_library::warn_of_unqueued;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::RoomArg;
-use crate::options::target::Target;
-use crate::print::text;
 
 /// Shuffle the whole list that is playing, or else the requests
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam shuffle\n  jam shuffle --off")]
-pub(crate) struct ShuffleArgs {
+pub struct ShuffleArgs {
     #[command(flatten)]
     pub room: RoomArg,
     /// Go on in the list's own order

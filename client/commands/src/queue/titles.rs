@@ -1,15 +1,15 @@
 //! Finds songs of a room's queue by their titles, for the commands that take entry numbers.
 
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::options::{Entries, Options, RoomArg};
+use jam_listener::print::text;
 use jam_proto::order::RowId;
 use jam_proto::wire::v1::{OrderPage, OrderRow};
 
 use crate::common::catalog::PAGE_ROWS;
 use crate::common::order::read;
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::target::Target;
-use crate::options::{Entries, Options, RoomArg};
-use crate::print::text;
 
 /// An error names so many candidates.
 const NAMED_MAX: usize = 5;

@@ -4,15 +4,15 @@ use std::fmt::Debug;
 
 use clap::Args;
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::options::{RoomArg, complete};
+use jam_listener::print::text;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::titles::{self, row_or_title};
 use crate::common::order_editor::{OrderEditor, song};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::{RoomArg, complete};
-use crate::print::text;
 
 /// Upvote somebody's request, so that it plays sooner
 #[derive(Args, Debug)]
@@ -20,15 +20,15 @@ use crate::print::text;
     allow_missing_positional = true,
     after_help = "Examples:\n  jam upvote 17\n  jam upvote 17 --undo"
 )]
-pub(crate) struct UpvoteArgs {
+pub struct UpvoteArgs {
     #[command(flatten)]
-    pub room: RoomArg,
+    pub(crate) room: RoomArg,
     /// An entry number, a row id from `jam queue --all`, or a song's title
     #[arg(required = true, value_name = "ENTRY", value_parser = row_or_title, add = complete::entries())]
-    pub row: String,
+    pub(crate) row: String,
     /// Withdraw your upvote
     #[arg(long)]
-    pub undo: bool,
+    pub(crate) undo: bool,
 }
 
 impl Run for UpvoteArgs {

@@ -1,19 +1,19 @@
 //! `jam mix`
 
 use clap::{Args, value_parser};
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::{rows, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{Mix, Row};
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::mixes;
 use crate::common::add_items::AddItems;
 use crate::common::room_library;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::{rows, text};
 
 /// The overview of all mixes shows so many songs of each.
 const PREVIEW_SONGS: usize = 5;
@@ -23,19 +23,19 @@ const PREVIEW_SONGS: usize = 5;
 #[command(
     after_help = "Examples:\n  jam mix\n  jam mix weekly\n  jam mix daily 2 --play\n\nMixes change at midnight UTC, the weekly one on Mondays."
 )]
-pub(crate) struct MixArgs {
+pub struct MixArgs {
     /// Which mixes [default: list, which shows all]
     #[arg(value_name = "KIND", value_parser = ["daily", "weekly", "new", "list"])]
-    pub kind: Option<String>,
+    pub(crate) kind: Option<String>,
     /// Which of the daily mixes
     #[arg(value_name = "NUMBER", value_parser = value_parser!(u32).range(1..))]
-    pub number: Option<u32>,
+    pub(crate) number: Option<u32>,
     /// Play the mix in the room
     #[arg(long)]
-    pub play: bool,
+    pub(crate) play: bool,
     /// The most songs to list
     #[arg(long, value_name = "N")]
-    pub limit: Option<usize>,
+    pub(crate) limit: Option<usize>,
 }
 
 impl Run for MixArgs {

@@ -1,8 +1,14 @@
 //! `jam radio`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::wire::v1::radio_client::RadioClient;
 use jam_proto::wire::v1::{ChangeRoomRequest, RoomCursor, RoomLibrary, StartRadioRequest};
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
 use super::seed;
@@ -10,25 +16,19 @@ use crate::common::catalog::{Catalog, is_id};
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
 use crate::common::{once, order, room_library};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// Play on from a song, artist, album or playlist
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam radio\n  jam radio new order --now\n  jam radio likes\n  jam radio stop\n\nA radio replaces the list that is playing. Requests stay, and go first."
 )]
-pub(crate) struct RadioArgs {
+pub struct RadioArgs {
     /// An id, words to search for, `likes`, or `stop`; a room may come first [default: the current song]
     #[arg(value_name = "ID")]
-    pub words: Vec<String>,
+    pub(crate) words: Vec<String>,
     /// Interrupt the current song
     #[arg(long)]
-    pub now: bool,
+    pub(crate) now: bool,
 }
 
 impl Run for RadioArgs {

@@ -1,21 +1,21 @@
 //! `jam similar`
 
 use clap::{Args, value_parser};
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::rows;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
 use jam_proto::playing::Ability;
 use jam_proto::wire::v1::radio_client::RadioClient;
 use jam_proto::wire::v1::{Row, SimilarReply, SimilarRequest};
+use jam_screen::commands::JobKind;
 
 use super::seed;
 use crate::common::catalog::Catalog;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::rows;
 
 /// In a list of both, one row in so many is an artist.
 const ROWS_PER_ARTIST: usize = 5;
@@ -25,16 +25,16 @@ const ROWS_PER_ARTIST: usize = 5;
 #[command(
     after_help = "Examples:\n  jam similar\n  jam similar blue monday\n  jam similar new order --type artist"
 )]
-pub(crate) struct SimilarArgs {
+pub struct SimilarArgs {
     /// An id, or words to search for [default: the current song]
     #[arg(value_name = "ID")]
-    pub words: Vec<String>,
+    pub(crate) words: Vec<String>,
     /// List only songs, or only artists
     #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "artist"])]
-    pub kind: Option<String>,
+    pub(crate) kind: Option<String>,
     /// The most rows to list
     #[arg(long, value_name = "N", default_value_t = 25, value_parser = value_parser!(u32).range(1..))]
-    pub limit: u32,
+    pub(crate) limit: u32,
 }
 
 impl Run for SimilarArgs {

@@ -1,24 +1,24 @@
 //! `jam close`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::complete;
+use jam_listener::options::target::Target;
+use jam_listener::surroundings::is_stdin_terminal;
 use jam_proto::command::Command;
+use jam_screen::commands::JobKind;
 
-use crate::commands::schedules;
 use crate::common::edit::Editor;
 use crate::common::prompt::confirm;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::complete;
-use crate::options::target::Target;
-use crate::surroundings::is_stdin_terminal;
+use crate::schedules;
 
 /// Close a room permanently, with its queue, history, invites and schedule
 #[derive(Args, Debug)]
 #[command(
     after_help = "Example:\n  jam close \"Friday night\"\n\nThis can't be undone. If that deletes scheduled times, jam asks first on a terminal, unless you give --json. The times of your personal room pass to your next one."
 )]
-pub(crate) struct CloseArgs {
+pub struct CloseArgs {
     /// The room: its code or its whole name
     #[arg(value_name = "ROOM", add = complete::rooms())]
     pub room: String,

@@ -1,6 +1,9 @@
 //! `jam create`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::net::session::Session;
+use jam_listener::options::target::Target;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, check_room_name};
 use jam_proto::wire::v1 as wire;
@@ -8,9 +11,6 @@ use serde_json::json;
 
 use crate::common::edit;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::net::session::Session;
-use crate::options::target::Target;
 
 /// How often a code may turn out to be taken before something else must be wrong: codes have 59 random bits.
 const CODES_TRIED: u32 = 3;
@@ -18,7 +18,7 @@ const CODES_TRIED: u32 = 3;
 /// Create a room and print its code
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam create \"Friday night\"")]
-pub(crate) struct CreateArgs {
+pub struct CreateArgs {
     /// The room's name
     pub name: String,
 }

@@ -3,14 +3,14 @@
 use std::cmp::Reverse;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::print::{colour, text};
 use jam_proto::wire::v1 as wire;
+use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 
 use crate::common::look::{SHOW_STALE, tell_age, unanswered, with_age};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::print::{colour, text};
 
 /// List your rooms and the listed ones, those with listeners first
 #[derive(Args, Debug, Clone)]

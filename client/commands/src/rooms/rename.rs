@@ -1,15 +1,15 @@
 //! `jam rename`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
 use jam_proto::command::Command;
 use jam_proto::ids::check_room_name;
+use jam_screen::commands::JobKind;
 
 use crate::common::edit::{Edit, Editor};
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::RoomArg;
 
 /// Rename a room; its code stays the same
 #[derive(Args, Debug)]
@@ -17,7 +17,7 @@ use crate::options::RoomArg;
     allow_missing_positional = true,
     after_help = "Examples:\n  jam rename \"Saturday night\"\n  jam rename ABCD-EFGH-JKMN \"Saturday night\""
 )]
-pub(crate) struct RenameArgs {
+pub struct RenameArgs {
     #[command(flatten)]
     pub room: RoomArg,
     /// The room's name

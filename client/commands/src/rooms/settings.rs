@@ -4,9 +4,15 @@ mod library;
 mod open_sources;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::options::{Options, complete};
+use jam_listener::print::output::Output;
+use jam_listener::print::{colour, text};
 use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::rules::{Role, Setting, Switch};
+use jam_screen::commands::JobKind;
 use serde_json::{Map, Value, json};
 
 use crate::common::edit::{Edit, Editor};
@@ -14,12 +20,6 @@ use crate::common::room_library;
 use crate::common::run::{Context, Run};
 use crate::common::values::room_and_two;
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::target::Target;
-use crate::options::{Options, complete};
-use crate::print::output::Output;
-use crate::print::{colour, text};
 
 /// Show a room's settings and members, or change a setting
 #[derive(Args, Debug)]
@@ -27,7 +27,7 @@ use crate::print::{colour, text};
     override_usage = "jam room [OPTIONS] [ROOM] [SETTING VALUE]",
     after_help = "Examples:\n  jam room\n  jam room fair-turns on\n  jam room waiting 3\n  jam room explicit off\n  jam room open-sources Vinyl,Tapes     or none\n  jam room \"Friday night\" access listed"
 )]
-pub(crate) struct RoomSettingsArgs {
+pub struct RoomSettingsArgs {
     /// A setting and its new value. A room may come before them
     #[arg(value_name = "WORD", num_args = 0..=3, add = complete::rooms())]
     pub words: Vec<String>,

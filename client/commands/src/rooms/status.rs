@@ -3,11 +3,20 @@
 mod live;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::print::fields::{EntryField, StatusField, repeat_name};
+use jam_listener::print::live::LiveDetails;
+use jam_listener::print::playing::mark;
+use jam_listener::print::speakers::one_each;
+use jam_listener::print::template::Template;
+use jam_listener::print::{colour, text};
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::place;
 use jam_proto::playing::Sound;
 use jam_proto::quality::Quality;
 use jam_proto::wire::v1 as wire;
+use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 
 use crate::common::look::{LookArgs, tell_age, with_age};
@@ -16,15 +25,6 @@ use crate::common::order::show::Shown;
 use crate::common::remarks::Remarks;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::options::target::Target;
-use crate::print::fields::{EntryField, StatusField, repeat_name};
-use crate::print::live::LiveDetails;
-use crate::print::playing::mark;
-use crate::print::speakers::one_each;
-use crate::print::template::Template;
-use crate::print::{colour, text};
 
 /// Show the current song, the next songs, and the listeners
 #[derive(Args, Debug, Clone)]

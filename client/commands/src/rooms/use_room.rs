@@ -1,21 +1,21 @@
 //! `jam use`: makes a room the default, or says which one is.
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::RoomArg;
+use jam_listener::options::target::Target;
+use jam_listener::print::text;
 use serde_json::json;
 
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::RoomArg;
-use crate::options::target::Target;
-use crate::print::text;
 
 /// Set the default room for later commands
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam use \"Friday night\"\n  jam use          show which room it is"
 )]
-pub(crate) struct UseArgs {
+pub struct UseArgs {
     #[command(flatten)]
     pub room: RoomArg,
 }

@@ -1,6 +1,6 @@
 //! `jam wait`: until something happens in a room.
 
-pub(crate) mod awaited;
+pub mod awaited;
 
 use std::ffi::OsStr;
 use std::sync::Arc;
@@ -11,10 +11,19 @@ use clap::Args;
 use clap_complete::engine::{ArgValueCompleter, CompletionCandidate};
 use futures_util::FutureExt;
 use jam_cli::time_span;
+use jam_listener::error::Failure;
+use jam_listener::listener::follow::{FollowConfig, Follower, Way};
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::net::news::{News, Reporter};
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::{Entry, Event, EventKind};
 use jam_proto::room::Room;
 use jam_proto::time::{Flicks, SharedTime};
+use jam_screen::notices::{event_json, event_text};
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
@@ -22,15 +31,6 @@ use tokio::time::{Instant, sleep_until};
 use self::awaited::Awaited;
 use crate::common::run::{Context, Run};
 use crate::common::view::{View, entry_json};
-use crate::error::Failure;
-use crate::join::{event_json, event_text};
-use crate::listener::follow::{FollowConfig, Follower, Way};
-use crate::net::connection::nodes::NodeDirectory;
-use crate::net::news::{News, Reporter};
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// A song that begins by itself is looked for so much later: then it surely has, also by a clock that is only nearly right.
 const MARGIN: Duration = Duration::from_millis(20);

@@ -3,34 +3,34 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::print::playing::queue_waits_for;
+use jam_listener::songs::order::Plan;
+use jam_listener::songs::prepare::Preparer;
+use jam_listener::songs::upload::upload;
 use jam_proto::wire::v1 as wire;
 use serde_json::json;
 
 use super::{Change, Editor, show, unknown};
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::target::Target;
-use crate::print::playing::queue_waits_for;
-use crate::songs::order::Plan;
-use crate::songs::prepare::Preparer;
-use crate::songs::upload::upload;
 
 /// Play a short clip between songs, next or every so many minutes
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam announce last-orders.mp3\n  jam announce happy-hour.mp3 --every 30\n  jam announce 4\n\nThe room keeps the clip. `jam schedule` shows its number, and `jam schedule remove` removes it."
 )]
-pub(crate) struct AnnounceArgs {
+pub struct AnnounceArgs {
     /// An audio file of at most two minutes, or the number of a clip that the room has
     #[arg(value_name = "FILE|NUMBER")]
-    pub clip: PathBuf,
+    pub(crate) clip: PathBuf,
     /// Do not play it next, but every so many minutes; 0 ends that
     #[arg(long, value_name = "MINUTES", value_parser = clap::value_parser!(u32).range(..=1440))]
-    pub every: Option<u32>,
+    pub(crate) every: Option<u32>,
     /// What listeners see while it plays [default: its title or file name]
     #[arg(long, value_name = "TEXT")]
-    pub title: Option<String>,
+    pub(crate) title: Option<String>,
 }
 
 impl Run for AnnounceArgs {

@@ -1,12 +1,11 @@
 //! A schedule as text.
 
+use jam_listener::print::output::Output;
+use jam_listener::print::schedule::miss;
+use jam_listener::print::{dates, text};
 use jam_proto::wire::v1::{Announcement, RoomSchedule, WeeklyTime};
 use jiff::Timestamp;
 use serde_json::json;
-
-use crate::print::output::Output;
-use crate::print::schedule::miss;
-use crate::print::{dates, text};
 
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 

@@ -1,6 +1,10 @@
 //! `jam schedule`
 
 use clap::{Args, Subcommand, ValueEnum};
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::unwritten;
+use jam_listener::print::{schedule, text};
 use jam_proto::library::Selection;
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1 as wire;
@@ -12,19 +16,15 @@ use crate::common::catalog::{Catalog, is_id};
 use crate::common::run::{Context, Run};
 use crate::common::stations;
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::target::Target;
-use crate::print::output::unwritten;
-use crate::print::{schedule, text};
 
 /// Start, end or pause the music at weekly times
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam schedule start 7:00 Morning --days weekdays --on Bedroom --speaker-volume 30\n  jam schedule last-song 1:45 --days sat,sun\n  jam schedule pause 23:00\n  jam schedule\n\nA start that is over ten minutes late does not fire. `jam schedule` then says why."
 )]
-pub(crate) struct ScheduleArgs {
+pub struct ScheduleArgs {
     #[command(subcommand)]
-    pub verb: Option<TimeVerb>,
+    pub(crate) verb: Option<TimeVerb>,
 }
 
 #[derive(Subcommand, Debug)]

@@ -1,24 +1,24 @@
 //! `jam wall`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::print::text;
 use serde_json::json;
 
 use super::{Change, Editor};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::options::target::Target;
-use crate::print::text;
 
 /// Show or set the line of text on the room's wall
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  jam wall Happy hour until 8\n  jam wall --clear")]
-pub(crate) struct WallArgs {
+pub struct WallArgs {
     /// The new text [default: show the present one]
     #[arg(value_name = "TEXT")]
-    pub words: Vec<String>,
+    pub(crate) words: Vec<String>,
     /// Remove the text
     #[arg(long, conflicts_with = "words")]
-    pub clear: bool,
+    pub(crate) clear: bool,
 }
 
 impl Run for WallArgs {

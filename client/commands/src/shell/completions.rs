@@ -4,10 +4,10 @@ use std::io::{Write, stdout};
 
 use clap::Args;
 use clap_complete::env::Shells;
+use jam_listener::error::Failure;
 
 use super::unwritten;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
 
 /// The variable by which a shell asks for completions; the library's own.
 const VARIABLE: &str = "COMPLETE";
@@ -28,7 +28,7 @@ eval "$(complete -p jam | sed s/_clap_complete_jam/_jam_complete/)"
 #[command(
     after_help = "Examples:\n  source <(jam completions bash)\n  source <(jam completions zsh)\n  jam completions fish | source"
 )]
-pub(crate) struct CompletionsArgs {
+pub struct CompletionsArgs {
     /// The shell
     #[arg(value_enum)]
     pub shell: Shell,

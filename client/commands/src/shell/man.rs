@@ -4,17 +4,17 @@ use std::io::{Write, stdout};
 
 use clap::{Args, Command};
 use clap_mangen::Man;
+use jam_listener::error::Failure;
 
 use super::unwritten;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
 
 /// Print the manual page of a command
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam man | man -l -\n  jam man add | man -l -\n  jam man cluster-backup | man -l -"
 )]
-pub(crate) struct ManArgs {
+pub struct ManArgs {
     /// The command [default: `jam` itself]
     pub command: Option<String>,
 }

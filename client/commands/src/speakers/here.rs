@@ -1,9 +1,18 @@
 //! `jam here`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::listener::speaker::{Start, request_id};
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::options::player_args::ChannelArg;
+use jam_listener::options::target::Target;
+use jam_listener::options::value_sources::ValueSources;
+use jam_listener::print::{speakers, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::{self as wire, Speaker};
+use jam_screen::commands::JobKind;
 use tokio::time::timeout;
 
 use super::list::{self, connect, is_same, named};
@@ -11,22 +20,13 @@ use super::player::{self, SpeakerArgs};
 use super::sharing;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::listener::speaker::{Start, request_id};
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::options::player_args::ChannelArg;
-use crate::options::target::Target;
-use crate::options::value_sources::ValueSources;
-use crate::print::{speakers, text};
 
 /// Move your music to this device, or to another one
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam here\n  jam here --also\n  jam here --on kitchen\n  jam here \"Friday night\" --on kitchen --take-over\n\nWithout a room, it takes the one that you are listening to, or else your personal room.\nWith --on, it sends the default room. If nothing plays there, it prefers the one that you are listening to."
 )]
-pub(crate) struct HereArgs {
+pub struct HereArgs {
     #[command(flatten)]
     sources: ValueSources,
     #[command(flatten)]

@@ -1,23 +1,24 @@
 //! `jam join`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::listener::speaker::Start;
+use jam_listener::options::RoomArg;
+use jam_listener::options::player_args::{ChannelArg, PlayerArgs};
+use jam_listener::options::value_sources::ValueSources;
+use jam_screen::device::Identity;
+use jam_screen::join::{FirstRoom, join_as};
 
 use super::player::speaker_name;
-use crate::commands::people;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::{FirstRoom, Identity, join_as};
-use crate::listener::speaker::Start;
-use crate::options::RoomArg;
-use crate::options::player_args::{ChannelArg, PlayerArgs};
-use crate::options::value_sources::ValueSources;
+use crate::people;
 
 /// Listen to a room
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam join\n  jam join 'https://jam.example.net/j/ABCD-EFGH-JKMN#…' --user Sam     as a guest\n  jam join ABCD-EFGH-JKMN --output wav:heard.wav --headless --for 20s\n\nIn a terminal it fills the screen: 1 to 5 choose a view, ? shows all keys, q quits.\nKeys for everybody in the room: Space pauses, n skips, v votes to skip, b goes back, the arrows ← and → move by 10 s.\nKeys for you alone: + and - change the volume, m mutes."
 )]
-pub(crate) struct JoinArgs {
+pub struct JoinArgs {
     #[command(flatten)]
     pub sources: ValueSources,
     #[command(flatten)]

@@ -1,14 +1,14 @@
 //! Reads the list of speakers, finds one by name, and prints some.
 
+use jam_listener::error::Failure;
+use jam_listener::listener::speaker::request_id;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::print::{speakers, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{self as wire, Speaker, SpeakerList};
 
 use crate::common::table::show_rows;
-use crate::error::Failure;
-use crate::listener::speaker::request_id;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::print::{speakers, text};
 
 pub(super) async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
     if options.login.is_none() {

@@ -1,24 +1,24 @@
 //! `jam listen`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::listener::speaker::Start;
+use jam_listener::options::Options;
+use jam_listener::options::player_args::ChannelArg;
+use jam_listener::options::value_sources::ValueSources;
+use jam_screen::commands::Commands;
 
 use super::list::connect;
 use super::player::{self, SpeakerArgs};
-use crate::commands::downloads;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::Commands;
-use crate::listener::speaker::Start;
-use crate::options::Options;
-use crate::options::player_args::ChannelArg;
-use crate::options::value_sources::ValueSources;
+use crate::downloads;
 
 /// Listen to your personal room, or control the device that plays it
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam listen\n  jam listen --offline likes --shuffle\n  jam listen --headless --silent --device kitchen     wait to be sent the sound\n\nIt goes on where you stopped. If another device of yours has the sound, this one is a remote control.\nThe key o chooses the speaker."
 )]
-pub(crate) struct ListenArgs {
+pub struct ListenArgs {
     #[command(flatten)]
     sources: ValueSources,
     #[command(flatten)]

@@ -1,19 +1,18 @@
 //! `jam outputs`
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
+use jam_screen::commands::JobKind;
 use serde_json::json;
 
-use crate::audio;
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::print::text;
 
 /// List the audio devices for `jam join --output`
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam outputs")]
-pub(crate) struct OutputsArgs {
+pub struct OutputsArgs {
     /// The audio backend: alsa, or pulseaudio (also for PipeWire)
     #[arg(long)]
     pub host: Option<String>,
@@ -25,7 +24,7 @@ impl Run for OutputsArgs {
         let output = context.output();
 
         let trims = options.trims()?;
-        let found = audio::list_outputs(self.host.as_deref())
+        let found = jam_audio::list_outputs(self.host.as_deref())
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
         if found.is_empty() {
             output

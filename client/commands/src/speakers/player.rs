@@ -1,16 +1,17 @@
 //! What the commands that start a player share.
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::listener::speaker::Start;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::player_args::PlayerArgs;
+use jam_listener::options::target::Target;
+use jam_listener::options::{Options, complete};
 use jam_proto::ids::{RoomCode, check_text};
 use jam_proto::limits::USER_NAME_BYTES_MAX;
-
-use crate::error::Failure;
-use crate::join::{Commands, FirstRoom, Identity, join_as};
-use crate::listener::speaker::Start;
-use crate::net::connection::ClusterConnection;
-use crate::options::player_args::PlayerArgs;
-use crate::options::target::Target;
-use crate::options::{Options, complete};
+use jam_screen::commands::Commands;
+use jam_screen::device::Identity;
+use jam_screen::join::{FirstRoom, join_as};
 
 #[derive(Args, Debug)]
 pub(super) struct SpeakerArgs {

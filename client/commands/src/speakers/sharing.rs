@@ -3,17 +3,17 @@
 use std::io::{IsTerminal, stdin};
 
 use crossterm::terminal::is_raw_mode_enabled;
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::net::invite_link::InviteLink;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::{self as wire, HouseSpeaker, SpeakerList};
 use serde_json::json;
 
 use super::list;
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::net::invite_link::InviteLink;
-use crate::options::Options;
-use crate::print::text;
 
 /// With `withdraw` and no accounts, it withdraws every share, or gives up the user's own one.
 pub(super) async fn share(

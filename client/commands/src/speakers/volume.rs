@@ -3,30 +3,30 @@
 use std::time::Duration;
 
 use clap::Args;
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::bridges_client::BridgesClient;
+use jam_screen::commands::JobKind;
 use tokio::time::timeout;
 
 use super::list::{self, adjust, connect, named, print};
 use crate::common::run::{Context, Run};
-use crate::error::Failure;
-use crate::join::JobKind;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
 
 /// Show or set the volume of your playing devices
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam volume 40\n  jam volume +10 --on kitchen\n  jam volume mute"
 )]
-pub(crate) struct VolumeArgs {
+pub struct VolumeArgs {
     /// From 0 to 100, a step such as +5 or -5, mute or unmute
     #[arg(allow_negative_numbers = true, value_name = "VOLUME", value_parser = volume_change)]
-    pub change: Option<VolumeChange>,
+    pub(crate) change: Option<VolumeChange>,
     /// Only this speaker, by its name or id from `jam speakers`
     #[arg(long, value_name = "NAME")]
-    pub on: Option<String>,
+    pub(crate) on: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,34 +7,33 @@ use std::time::Duration;
 use clap::{Args, Subcommand, value_parser};
 use jam_bridge::{Config, Format, Length, SnapcastCodec};
 use jam_cli::time_span;
-
-use crate::error::Failure;
-use crate::options::room_arg::RoomArg;
-use crate::options::value_sources::ValueSources;
+use jam_listener::error::Failure;
+use jam_listener::options::room_arg::RoomArg;
+use jam_listener::options::value_sources::ValueSources;
 
 /// Play a room on Snapcast and UPnP speakers, or as a radio stream
 #[derive(Args, Debug)]
 #[command(
     after_help = "Examples:\n  jam bridge --snapcast --allow-all\n  jam bridge --stream --to \"Living room\"\n  jam bridge --pipe /tmp/snapfifo\n  jam bridge devices on kitchen"
 )]
-pub(crate) struct BridgeArgs {
+pub struct BridgeArgs {
     #[command(flatten)]
-    pub sources: ValueSources,
+    pub(crate) sources: ValueSources,
     #[command(flatten)]
-    pub room: RoomArg,
+    pub(crate) room: RoomArg,
     /// Stop after this time, such as 90, 20s or 1h30m
     #[arg(long = "for", value_name = "TIME", value_parser = time_span)]
-    pub stay: Option<Duration>,
+    pub(crate) stay: Option<Duration>,
     /// Turn off loudness normalization
     #[arg(long)]
-    pub no_normalize: bool,
+    pub(crate) no_normalize: bool,
     /// The maximum size of the song cache, in MiB
     #[arg(long, hide_short_help = true, default_value_t = 1024, value_name = "MIB")]
-    pub cache_mb: u64,
+    pub(crate) cache_mb: u64,
     #[command(subcommand)]
-    pub verb: Option<BridgeVerb>,
+    pub(crate) verb: Option<BridgeVerb>,
     #[command(flatten)]
-    pub flags: BridgeFlags,
+    pub(crate) flags: BridgeFlags,
 }
 
 #[derive(Subcommand, Debug)]

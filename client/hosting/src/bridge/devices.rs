@@ -1,5 +1,12 @@
 //! `jam bridge devices`, `urls` and `revoke`: control a room's bridges from any machine.
 
+use jam_commands::common::view::View;
+use jam_listener::error::Failure;
+use jam_listener::listener::speaker::request_id;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::bridges_client::BridgesClient;
 use jam_proto::wire::v1::{
@@ -8,13 +15,6 @@ use jam_proto::wire::v1::{
 use serde_json::{Value, json};
 
 use super::args::{BridgeDeviceVerb, BridgeVerb};
-use crate::common::view::View;
-use crate::error::Failure;
-use crate::listener::speaker::request_id;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 type Row<'a> = (&'a Bridge, &'a BridgeDevice);
 

@@ -6,16 +6,16 @@ use std::io::{IsTerminal, stdout};
 use std::time::Duration;
 
 use jam_bridge::{Bridge, State, Status};
+use jam_listener::listener::bridge_link::device_to_wire;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::room::Room;
+use jam_screen::screen;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::devices;
-use crate::join::screen;
-use crate::listener::bridge_link::device_to_wire;
-use crate::options::Options;
-use crate::print::text;
 
 const ADDRESS_INTERVAL: Duration = Duration::from_secs(5);
 

@@ -6,18 +6,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
+use jam_audio::Sink;
 use jam_bridge::Input;
+use jam_listener::error::Failure;
+use jam_listener::listener::speaker::Level;
+use jam_listener::listener::speaker::away::Away;
+use jam_listener::listener::speaker::standby::{Assignment, Standby};
+use jam_listener::listener::{Listener, Relay};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
+use jam_screen::house::{LoanNotices, notify_closed};
 use tokio::time::{sleep, timeout};
-
-use crate::audio::Sink;
-use crate::error::Failure;
-use crate::join::house::{LoanNotices, notify_closed};
-use crate::listener::speaker::Level;
-use crate::listener::speaker::away::Away;
-use crate::listener::speaker::standby::{Assignment, Standby};
-use crate::listener::{Listener, Relay};
 
 const FULL: Level = (100, false);
 /// The cluster refuses house speakers until its upgrade is complete.

@@ -4,23 +4,23 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use jam_commands::common::values;
 use jam_link::Address;
 use jam_proto::ids::TrackId;
 
 use super::backup::args::{BackupArgs, BackupPlace};
 use super::certs::args::CertsArgs;
-use crate::common::values;
 
 /// Inspect, resize, upgrade and back up the cluster
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam cluster status")]
-pub(crate) struct ClusterArgs {
+pub struct ClusterArgs {
     #[command(subcommand)]
     pub verb: ClusterVerb,
 }
 
 #[derive(Subcommand, Debug, Clone)]
-pub(crate) enum ClusterVerb {
+pub enum ClusterVerb {
     /// Show which node leads, and the state of each node
     ///
     /// It works without a quorum. LOG is the size of a node's Raft store, FREE the space on its disk, MISSING the files of songs that
@@ -222,7 +222,7 @@ pub enum LevelVerb {
 }
 
 /// `4`, or `4=host4:7801`.
-pub(crate) fn new_node(text: &str) -> Result<(u64, Option<Address>), String> {
+pub fn new_node(text: &str) -> Result<(u64, Option<Address>), String> {
     let (node, address) = text.split_once('=').map_or((text, None), |(node, at)| (node, Some(at)));
     let node =
         node.parse().ok().filter(|node| *node > 0).ok_or("must look like 4, or 4=host4:7801")?;
@@ -230,7 +230,7 @@ pub(crate) fn new_node(text: &str) -> Result<(u64, Option<Address>), String> {
 }
 
 /// A song's id, as `jam cluster songs` shows it.
-pub(crate) fn song(text: &str) -> Result<TrackId, String> {
+pub fn song(text: &str) -> Result<TrackId, String> {
     let wrong = || "must be a song's id: 64 hex digits".to_owned();
     let hash = blake3::Hash::from_hex(text).map_err(|_| wrong())?;
     Ok(TrackId(*hash.as_bytes()))

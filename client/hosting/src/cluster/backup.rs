@@ -1,16 +1,20 @@
 //! `jam cluster backup`, `backup check` and `restore`.
 
-pub(crate) mod args;
-pub(in crate::commands) mod attachments;
-pub(in crate::commands) mod choice;
+pub mod args;
+pub(crate) mod attachments;
+pub(crate) mod choice;
 mod encrypted_file;
-pub(in crate::commands) mod encryption;
-pub(in crate::commands) mod listing;
-pub(in crate::commands) mod unfinished;
+pub(crate) mod encryption;
+pub(crate) mod listing;
+pub(crate) mod unfinished;
 
 use std::path::Path;
 
 use jam_backup::{BackupName, BackupStore, Contents, Maker, State, Writer};
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::text::{self, count};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Kind;
 use jam_proto::wire::v1::NoteBackupRequest;
@@ -20,10 +24,6 @@ use serde_json::{Value, json};
 use self::args::{BackupArgs, BackupPlace, BackupVerb};
 use self::encryption::{PublicKey, SecretKeys, is_encrypted};
 use super::download;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::text::{self, count};
 
 pub(super) async fn run(
     options: &Options,
@@ -143,7 +143,7 @@ pub(super) async fn restore(
 }
 
 /// Verifies a backup, and copies it into an empty data folder.
-pub(in crate::commands) async fn unpack(
+pub(crate) async fn unpack(
     backup: &BackupPlace,
     data: &Path,
     keys: &SecretKeys,
@@ -247,7 +247,7 @@ fn is_empty(state: &State) -> bool {
     counts(state) == [0; 3] && state.shard.library().item_count() == 0
 }
 
-pub(in crate::commands) fn summary(state: &State) -> String {
+pub(crate) fn summary(state: &State) -> String {
     let [rooms, accounts, songs] = counts(state);
     format!("{}, {} and {}", count(rooms, "room"), count(accounts, "account"), count(songs, "song"))
 }
@@ -268,7 +268,7 @@ fn describe(contents: &Contents) -> String {
     };
     format!(
         "The state of {} at log entry {}, from node {} of cluster {}:\n{}, {files}.{uncopied}",
-        crate::print::dates::minute(head.taken_unix),
+        jam_listener::print::dates::minute(head.taken_unix),
         head.index,
         head.place,
         hex::encode(&head.cluster_id),

@@ -1,6 +1,6 @@
 //! `jam cluster certs`: the CA of a private cluster, and the certificates of its nodes, as files in a folder.
 
-pub(crate) mod args;
+pub mod args;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,14 +9,14 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use jam_certs::{Authority, Contents, Issued, NotMade, PemPair, certificates};
+use jam_listener::error::Failure;
+use jam_listener::print::dates::day;
+use jam_listener::print::output::Output;
 use jam_proto::limits::PLACE_MAX;
 use jam_world::system;
 use serde_json::json;
 
 use self::args::CertsArgs;
-use crate::error::Failure;
-use crate::print::dates::day;
-use crate::print::output::Output;
 
 /// A file for everybody, and one for its owner alone.
 const PUBLIC: u32 = 0o644;
@@ -218,13 +218,17 @@ mod tests {
     use jam_certs::Pair;
 
     use super::*;
-    use crate::cli::{Cli, ClusterVerb, Verb};
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        args: CertsArgs,
+    }
 
     /// Runs the command on a folder; answers with what it refused.
     fn certs(folder: &Path, flags: &str) -> Result<(), String> {
-        let line = format!("jam cluster certs --out {} {flags}", folder.display());
-        let cli = Cli::try_parse_from(line.split_whitespace()).expect("a command line");
-        let Verb::Cluster(ClusterVerb::Certs(args)) = cli.verb else { panic!("another command") };
+        let line = format!("certs --out {} {flags}", folder.display());
+        let Line { args } = Line::try_parse_from(line.split_whitespace()).expect("a command line");
         run(&args, Output::silent()).map_err(|failure| failure.to_string())
     }
 

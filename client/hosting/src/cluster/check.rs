@@ -1,5 +1,9 @@
 //! `jam cluster check`: what is wrong with a cluster and what to do about it, the most urgent first.
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::rights::LEEWAY_SECS;
 use jam_proto::wire::v1::NodeReport;
@@ -7,10 +11,6 @@ use serde_json::json;
 
 use super::status::roughly;
 use super::survey::{Member, Survey};
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// Room for a few albums more.
 const DISK_LOW_BYTES: u64 = 1_000_000_000;

@@ -3,17 +3,16 @@
 use std::time::Duration;
 
 use jam_backup::{BackupError, Flaw, State, StateReader, Upload, Writer};
+use jam_listener::error::call_error::CallError;
+use jam_listener::error::{Failure, malformed};
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::ContentHash;
 use jam_proto::wire::v1::{BackupPiece, BackupSongsRequest, BackupStateRequest};
 use tokio::time::timeout;
 use tonic::Streaming;
-
-use crate::error::call_error::CallError;
-use crate::error::{Failure, malformed};
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::print::text;
 
 /// Their hashes take half of what a request may have.
 const SONGS_PER_CALL: usize = 1000;
@@ -21,7 +20,7 @@ const SONGS_PER_CALL: usize = 1000;
 const PIECE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// `whole_log`: see [`BackupStateRequest`].
-pub(in crate::commands) async fn state(
+pub(crate) async fn state(
     cluster: &mut ClusterConnection,
     whole_log: bool,
 ) -> Result<State, Failure> {
@@ -104,22 +103,4 @@ fn damaged_at_node(song: &str) -> Failure {
         "the node's copy of song {song} is damaged; run the same command with another node in --servers"
     );
     Failure::refused(ErrorCode::HashMismatch, message)
-}
-
-impl From<BackupError> for Failure {
-    fn from(error: BackupError) -> Self {
-        let code = match &error {
-            BackupError::File { flaw: Flaw::Io(cause), .. }
-                if cause.kind() == std::io::ErrorKind::InvalidData =>
-            {
-                ErrorCode::BackupUnusable
-            }
-            BackupError::File { flaw: Flaw::Io(_) | Flaw::Store(_) | Flaw::Absent, .. }
-            | BackupError::InTheWay(_)
-            | BackupError::InUse(_)
-            | BackupError::NotEmpty(_) => ErrorCode::Local,
-            BackupError::File { .. } => ErrorCode::BackupUnusable,
-        };
-        Self::refused(code, error.to_string())
-    }
 }

@@ -3,17 +3,17 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::ids::RoomCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::InviteMachineRequest;
 use serde_json::json;
 
 use super::party;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 const WARNING: &str = "the machine that uses this token gains full control of the cluster, including all songs and accounts; \
                        give it only to a machine that you trust";

@@ -1,13 +1,13 @@
 //! `jam cluster feature-level`.
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::print::output::Output;
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::{HoldLevelRequest, RaiseLevelRequest};
 use serde_json::json;
 
 use super::args::LevelVerb;
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::print::output::Output;
 
 pub(super) async fn run(
     cluster: &mut ClusterConnection,

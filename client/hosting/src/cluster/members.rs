@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use jam_link::Address;
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::text::{clean, count};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{AddRequest, DrainRequest, MoveRequest, PromoteRequest, RemoveRequest};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::survey::Survey;
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::text::{clean, count};
 
 /// While a library is being copied, some voter often lacks the newest song for a moment. A removal waits so long for it.
 const COPY_WAIT: Duration = Duration::from_secs(15);

@@ -1,18 +1,17 @@
 //! The room that a join token names. Its code follows the token's secret, after a dot.
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::InviteMachineRequest;
-
-use crate::error::Failure;
-use crate::options::Options;
 
 pub(super) fn append(token: &str, room: &RoomCode) -> String {
     format!("{token}.{room}")
 }
 
 /// The room that a joined machine plays: that of its token, or else the founder's party, if there is one.
-pub(in crate::commands) async fn find(
+pub(crate) async fn find(
     admin: &Options,
     token: Option<&str>,
 ) -> Result<Option<RoomCode>, Failure> {

@@ -5,16 +5,16 @@
 use std::path::Path;
 
 use jam_backup::State;
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::text::count;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::NodeReport;
 
 use super::survey::Survey;
 use super::{backup, download};
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::text::count;
 
 pub(super) async fn recover(
     options: &Options,
@@ -48,7 +48,7 @@ fn with_own_founders(mut state: State) -> State {
 }
 
 /// All that a node without a quorum has, and its report.
-pub(in crate::commands) async fn last_state(
+pub(crate) async fn last_state(
     cluster: &mut ClusterConnection,
 ) -> Result<(State, NodeReport), Failure> {
     let survey = Survey::take(cluster).await?;

@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::NodeClient;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::wire::v1::{ClusterSettingState, ClusterSettingsRequest};
 use serde_json::{Value, json};
-
-use crate::error::Failure;
-use crate::net::connection::NodeClient;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::text;
 
 pub(super) async fn run(
     options: &Options,

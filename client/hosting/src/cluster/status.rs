@@ -1,13 +1,13 @@
 //! `jam cluster status` and `jam cluster members`. What a node did not say is shown as unknown, never as zero.
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::wire::v1::{NodeReport, NodeStatus};
 use serde_json::{Value, json};
 
 use super::survey::{Member, Survey};
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::print::output::Output;
-use crate::print::text;
 
 const UNKNOWN: &str = "-";
 

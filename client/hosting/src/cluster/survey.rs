@@ -1,15 +1,14 @@
 //! The cluster as one node sees it: its members, and what each of them says of itself.
 
+use jam_listener::error::{Failure, malformed};
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::place;
 use jam_proto::wire::v1::{
     ClusterStatusReply, InspectReply, InspectRequest, MachineStatus, NodeReport, NodeStatus,
     ShowFailoverReply, ShowFailoverRequest,
 };
-
-use crate::error::{Failure, malformed};
-use crate::net::connection::ClusterConnection;
-use crate::print::text;
 
 /// What `jam cluster status` shows, and what `jam cluster check` judges.
 #[derive(Clone, Debug, Default)]

@@ -2,6 +2,11 @@
 
 use std::time::Duration;
 
+use jam_commands::people::calls::{ask, change};
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ask_as_stranger;
+use jam_listener::net::login::{Login, Saved};
+use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Purpose;
 use jam_proto::people::secrets::{InviteSecret, RefreshToken};
@@ -10,11 +15,6 @@ use jam_world::World;
 use serde_json::json;
 
 use super::folder::{Folder, PASSWORD, unusable};
-use crate::commands::people::calls::{ask, change};
-use crate::error::Failure;
-use crate::net::connection::ask_as_stranger;
-use crate::net::login::{Login, Saved};
-use crate::options::Options;
 
 /// The name of this machine's login.
 pub(super) const DEVICE: &str = "jam host";

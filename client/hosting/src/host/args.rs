@@ -6,109 +6,109 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use jam_cli::time_span;
+use jam_listener::error::Failure;
+use jam_listener::options::player_args::{ChannelArg, Choices};
+use jam_listener::options::value_sources::ValueSources;
 use tonic::transport::Uri;
 
-use crate::commands::bridge::args::BridgeFlags;
-use crate::commands::cluster::backup::args::BackupPlace;
-use crate::error::Failure;
-use crate::options::player_args::{ChannelArg, Choices};
-use crate::options::value_sources::ValueSources;
+use crate::bridge::args::BridgeFlags;
+use crate::cluster::backup::args::BackupPlace;
 
 /// Host a party: play a music folder, and show a QR code for guests
 #[derive(Args, Debug, Clone)]
 #[command(
     after_help = "Examples:\n  jam host ~/Music\n  jam host --add /mnt/usb   keeps the folders of the last run\n  jam host --join TOKEN     on a second or third machine\n  jam host --recover        when the other machines are gone\n  jam host --restore FILE ~/Music\n\nCtrl-C stops the party, and the same command resumes it."
 )]
-pub(crate) struct HostArgs {
+pub struct HostArgs {
     #[command(flatten)]
     sources: ValueSources,
     /// Folders with music, which Jam only reads; NAME=DIR names one [default: those of the last run]
     #[arg(value_name = "DIR")]
-    pub folders: Vec<PathBuf>,
+    pub(crate) folders: Vec<PathBuf>,
     /// Keep the folders and the server of the last run, and add those that are named
     #[arg(long)]
-    pub add: bool,
+    pub(crate) add: bool,
     /// Play the songs and playlists of a Subsonic server, such as Navidrome; asks for the password
     #[arg(long, value_name = "URL", hide_env_values = true)]
-    pub subsonic: Option<String>,
+    pub(crate) subsonic: Option<String>,
     /// The account at that server, unless the URL contains USER@HOST
     #[arg(long, value_name = "USER", requires = "subsonic")]
-    pub subsonic_user: Option<String>,
+    pub(crate) subsonic_user: Option<String>,
     /// Read that account's password from a file instead of asking for it
     #[arg(long, value_name = "FILE", requires = "subsonic")]
-    pub subsonic_password_file: Option<PathBuf>,
+    pub(crate) subsonic_password_file: Option<PathBuf>,
     /// The address to listen on; port 0 picks a free one. The default also accepts IPv6 from this machine's own networks
     #[arg(long, value_name = "HOST:PORT", default_value = "0.0.0.0:7700", value_parser = socket)]
-    pub listen: SocketAddr,
+    pub(crate) listen: SocketAddr,
     /// The folder for the party's data [default: ~/.local/share/jam/host, or …/joined with --join]
     #[arg(long, value_name = "DIR")]
-    pub data: Option<PathBuf>,
+    pub(crate) data: Option<PathBuf>,
     /// Add this machine to another one's party, with a token from `jam cluster invite`
     #[arg(long, value_name = "TOKEN", hide_env_values = true)]
-    pub join: Option<String>,
+    pub(crate) join: Option<String>,
     /// Return to the party that this machine joined last, without a token
     #[arg(long)]
-    pub rejoin: bool,
+    pub(crate) rejoin: bool,
     /// Go on without machines that are gone: found a new cluster from this machine's data
     #[arg(long, hide_env = true)]
-    pub recover: bool,
+    pub(crate) recover: bool,
     /// With --recover, keep logins, links and app passwords; only on the command line [default: ask at a terminal, else end them]
     #[arg(long, hide_env = true)]
-    pub keep_logins: bool,
+    pub(crate) keep_logins: bool,
     /// Start from a backup, or from the newest one in a folder; any current data is moved aside
     #[arg(long, value_name = "FILE|DIR", hide_env = true)]
-    pub restore: Option<BackupPlace>,
+    pub(crate) restore: Option<BackupPlace>,
     /// Also copy the daily backups to this existing folder, on another disk; `none` stops that [default: that of the last run]
     #[arg(long, value_name = "DIR")]
-    pub backup_folder: Option<PathBuf>,
+    pub(crate) backup_folder: Option<PathBuf>,
     /// Encrypt the copies in --backup-folder to this public key from `age-keygen`; `none` stops that [default: that of the last run, or of a restored backup]
     #[arg(long, value_name = "KEY", hide_env_values = true)]
-    pub encrypt_to: Option<String>,
+    pub(crate) encrypt_to: Option<String>,
     /// The file with the secret key of an encrypted backup, for --restore
     #[arg(long, value_name = "FILE")]
-    pub identity: Option<PathBuf>,
+    pub(crate) identity: Option<PathBuf>,
     /// Do not ask for a music folder, or before --recover or --restore; all three count only on the command line
     #[arg(long, hide_env = true)]
-    pub yes: bool,
+    pub(crate) yes: bool,
     /// What quitting does to a party with other machines [default: ask at a terminal, else leave]
     #[arg(long, value_name = "CHOICE")]
-    pub on_quit: Option<OnQuit>,
+    pub(crate) on_quit: Option<OnQuit>,
     /// A URL at which people reach this machine, such as http://nas.lan:7700; links use the first one, and `none` clears them [default: those of the last run]
     #[arg(long, value_name = "URL", value_delimiter = ',', value_parser = public_url)]
-    pub public_url: Vec<String>,
+    pub(crate) public_url: Vec<String>,
     /// Let accounts make this machine fetch from a private or local host, such as a radio server on the LAN; `none` clears them [default: those of the last run]
     #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = jam_fetch::address::parse_allowed)]
-    pub allow_fetch: Vec<String>,
+    pub(crate) allow_fetch: Vec<String>,
     /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the system's device]
     #[arg(long, value_name = "OUTPUT")]
-    pub output: Option<String>,
+    pub(crate) output: Option<String>,
     /// The audio backend: alsa, or pulseaudio (also for PipeWire)
     #[arg(long)]
-    pub host: Option<String>,
+    pub(crate) host: Option<String>,
     /// The volume on this machine, from 0 to 100 [default: that of the last run, or 100]
     #[arg(long, default_value_t = 100, hide_default_value = true, value_parser = clap::value_parser!(u8).range(0..=100))]
-    pub volume: u8,
+    pub(crate) volume: u8,
     /// Print one line per event instead of a live display
     #[arg(long)]
-    pub headless: bool,
+    pub(crate) headless: bool,
     /// Stop after this time, such as 90, 20s or 1h30m
     #[arg(long = "for", value_name = "TIME", value_parser = time_span)]
-    pub stay: Option<Duration>,
+    pub(crate) stay: Option<Duration>,
     /// Show a hint about firewalls if no guest has arrived after this time
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = time_span)]
-    pub hint_after: Duration,
+    pub(crate) hint_after: Duration,
     /// The maximum size of the song cache, in MiB. With the default, songs stay in memory, since the node has them on the disk
     #[arg(long, hide_short_help = true, default_value_t = 1024, value_name = "MIB")]
-    pub cache_mb: u64,
+    pub(crate) cache_mb: u64,
     /// `--listen` was typed, or is in the environment.
     #[arg(skip)]
-    pub has_listen: bool,
+    pub(crate) has_listen: bool,
     #[command(flatten)]
-    pub bridge: BridgeFlags,
+    pub(crate) bridge: BridgeFlags,
     #[command(flatten)]
     channel: ChannelArg,
     #[arg(skip)]
-    pub choices: Choices,
+    pub(crate) choices: Choices,
 }
 
 #[derive(ValueEnum, Debug, Clone, Copy, PartialEq, Eq)]
@@ -123,7 +123,7 @@ impl HostArgs {
     /// Drops the values that count only on the command line, and notes which others were given.
     ///
     /// A variable or a config file applies to every start, so it must not replace the party's data.
-    pub fn apply_sources(&mut self) {
+    pub(crate) fn apply_sources(&mut self) {
         let sources = &self.sources;
         self.recover = sources.is_typed("recover");
         self.yes = sources.is_typed("yes");
@@ -150,11 +150,11 @@ impl HostArgs {
     }
 
     /// Whether IPv6 is accepted beside `--listen`. An address that was given means just what it says.
-    pub fn local_ipv6(&self) -> bool {
+    pub(crate) fn local_ipv6(&self) -> bool {
         !self.has_listen && self.listen.ip() == Ipv4Addr::UNSPECIFIED
     }
 
-    pub fn validate(&self) -> Result<(), Failure> {
+    pub(crate) fn validate(&self) -> Result<(), Failure> {
         self.bridge.validate()?;
         if self.backup_folder.as_ref().is_some_and(|it| it.to_string_lossy().contains("://")) {
             let why = "--backup-folder takes a folder; for an object store, run `jam cluster backup URL --songs`";

@@ -2,9 +2,8 @@
 
 use std::io;
 
+use jam_listener::error::Failure;
 use tokio::sync::oneshot;
-
-use crate::error::Failure;
 
 /// The work begins at once. Unlike a blocking task, the thread does not delay the exit.
 pub(super) fn on_thread<T: Send + 'static>(

@@ -11,6 +11,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, UNIX_EPOCH};
 
 use jam_backup::{State, Writer};
+use jam_commands::podcasts::Subscriptions;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorKind;
 use jam_proto::shard::Shard;
 use jam_world::{World, replace_secret, system};
@@ -23,12 +27,8 @@ use super::backup_thread::{cannot_run, on_thread};
 use super::folder::{BACKUPS, BACKUPS_KEPT, NODE, unusable};
 use super::second_folder::{self, Copier};
 use super::{banner, quorum, swap};
-use crate::commands::cluster::backup::attachments::{irreplaceable, songs_of, subscriptions_of};
-use crate::commands::cluster::download;
-use crate::commands::podcasts::Subscriptions;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::text;
+use crate::cluster::backup::attachments::{irreplaceable, songs_of, subscriptions_of};
+use crate::cluster::download;
 
 /// The music starts first.
 const START_DELAY: Duration = Duration::from_secs(5);

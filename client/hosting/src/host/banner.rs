@@ -2,16 +2,16 @@
 
 use std::io::{IsTerminal, stdout};
 
+use jam_commands::people::invites::qr_code;
 use jam_lan::Scope;
+use jam_listener::error::Failure;
+use jam_listener::net::reachable;
+use jam_listener::options::Options;
+use jam_screen::{pinned, screen};
 use serde_json::{Value, json};
 
 use super::account;
 use super::party::{Link, Party};
-use crate::commands::people::invites::qr_code;
-use crate::error::Failure;
-use crate::join::{pinned, screen};
-use crate::net::reachable;
-use crate::options::Options;
 
 const UNENCRYPTED: &str = "The link is not encrypted: use it only on a network that you trust.";
 const LOGIN_LINK: &str = "login-link";

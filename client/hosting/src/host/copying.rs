@@ -5,15 +5,15 @@
 
 use std::collections::BTreeSet;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::{ConfigureLibraryRequest, ShowFailoverReply, SourceStatus};
 
 use super::folder::{Folder, State};
 use super::{banner, music, quorum};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::text;
 
 /// What this machine knows when it decides.
 struct Survey {

@@ -7,13 +7,13 @@
 use std::path::{Path, PathBuf};
 
 use jam_backup::SEED;
+use jam_listener::error::Failure;
+use jam_listener::options::{Options, home_folder, hosts};
 use jam_proto::error_code::ErrorCode;
 
 use super::args::HostArgs;
 use super::folder::{NODE, STATE, State, read_state, unusable};
 use super::swap::NEXT;
-use crate::error::Failure;
-use crate::options::{Options, home_folder, hosts};
 
 pub(super) const FOUNDED: &str = hosts::FOUNDED;
 /// Each one beyond the first takes a recovery of somebody else's party.

@@ -8,6 +8,8 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use jam_backup::SEED;
+pub(super) use jam_commands::common::hosted::folders::STATE;
+use jam_listener::error::Failure;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use jam_world::{World, replace_secret, system};
@@ -16,8 +18,6 @@ use serde_json::json;
 
 use super::args::HostArgs;
 use super::copying_record::Record;
-pub(super) use crate::common::hosted::folders::STATE;
-use crate::error::Failure;
 
 pub(super) const BACKUPS: &str = "backups";
 /// How many daily backups stay.

@@ -1,15 +1,15 @@
 //! Whoever recovers or restores a party keeps their rights. The accounts of the other machines are locked, and the host is told.
 
 use jam_backup::{SEED, State};
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::ids::PersonId;
 use jam_proto::shard::Shard;
 use jam_proto::wire::v1::BackupHead;
 
 use super::folder::{Folder, unusable};
 use super::{banner, swap};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::text;
 
 /// Names the host in the state from which the node is about to found its cluster.
 pub(super) async fn appoint(

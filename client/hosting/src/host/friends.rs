@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::wire::v1::{MachineStatus, ShowFailoverReply};
 use serde_json::json;
 use tokio::time::timeout;
 
 use super::folder::Folder;
 use super::{banner, copying, quorum};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::text;
 
 /// Enough polls for a new machine's sources to appear, and for a stall of the Wi-Fi to pass.
 const SETTLE_POLLS: u8 = 5;

@@ -1,14 +1,14 @@
 //! An alarm or a loan may leave this machine's speaker idle in another room. It returns when its
 //! owner starts the party's music.
 
+use jam_commands::common::view::View;
+use jam_listener::error::Failure;
+use jam_listener::listener::speaker::request_id;
+use jam_listener::net::connection::ClusterConnection;
 use jam_proto::wire::v1 as wire;
 
 use super::account::DEVICE;
 use super::party::Party;
-use crate::common::view::View;
-use crate::error::Failure;
-use crate::listener::speaker::request_id;
-use crate::net::connection::ClusterConnection;
 
 /// For a party that has just begun to play. `rooms` are those of the owner.
 pub(super) async fn fetch(

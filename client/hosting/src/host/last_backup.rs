@@ -10,15 +10,15 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::text;
+use jam_screen::signals::EndSignals;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::second_folder::{Copied, Copier};
 use super::{backups, banner};
-use crate::error::Failure;
-use crate::join::signals::EndSignals;
-use crate::options::Options;
-use crate::print::text;
 
 /// A copy that ends within this time needs no words, even for a user in a hurry.
 const SILENT_WAIT: Duration = Duration::from_secs(1);

@@ -6,6 +6,10 @@ use std::io::{IsTerminal, stdin};
 use std::path::Path;
 use std::time::Duration;
 
+use jam_commands::people::invites;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::dates;
 use jam_world::World;
 use jam_world::system::sync_path;
 use tokio::time::sleep;
@@ -13,10 +17,6 @@ use tokio::time::sleep;
 use super::args::HostArgs;
 use super::folder::{Folder, unusable};
 use super::{prompt, quorum, swap};
-use crate::commands::people::invites;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::dates;
 
 /// Holds a cluster's id and a time in seconds since 1970. The node has every change that was acknowledged before that time.
 const SYNCED: &str = "synced";

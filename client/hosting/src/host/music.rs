@@ -2,6 +2,16 @@
 
 use std::time::Duration;
 
+use jam_commands::common::edit::Editor;
+use jam_commands::common::hosted::folders::MusicFolder;
+use jam_commands::common::order::read;
+use jam_commands::common::preparation::PreparationLines;
+use jam_commands::common::view::View;
+use jam_commands::party::last_song::begin_evening;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::room::{Action, LastAction};
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::library_client::LibraryClient;
@@ -12,16 +22,6 @@ use super::banner::{event, notice, remark};
 use super::folder::Folder;
 use super::party::Party;
 use super::{defaults, schedule};
-use crate::commands::party::last_song::begin_evening;
-use crate::common::edit::Editor;
-use crate::common::hosted::folders::MusicFolder;
-use crate::common::order::read;
-use crate::common::preparation::PreparationLines;
-use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// While the first song is awaited, and afterwards.
 const FAST_POLL: Duration = Duration::from_millis(100);
@@ -179,7 +179,7 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
             ..Default::default()
         };
         target.cluster.allow_slow_answers();
-        let mut lines = PreparationLines::new();
+        let mut lines = PreparationLines::default();
         loop {
             target.cluster.extend(FIRST_COPY_TIMEOUT);
             let queued = target.cluster.ask("the library's songs", async |node, _| {

@@ -2,6 +2,12 @@
 
 use std::time::Duration;
 
+use jam_commands::common::view::View;
+use jam_listener::error::Failure;
+use jam_listener::listener::speaker::request_id;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
 use jam_proto::ids::RoomCode;
 use jam_proto::rules::Switch;
 use jam_proto::wire::v1 as wire;
@@ -10,12 +16,6 @@ use tokio::time::sleep;
 
 use super::banner;
 use super::party::Party;
-use crate::common::view::View;
-use crate::error::Failure;
-use crate::listener::speaker::request_id;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::options::target::Target;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -10,6 +10,10 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::net::login::Saved;
+use jam_listener::options::{Options, Servers, TlsArgs, hosts};
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_world::{World, system};
 use tokio::time::{sleep, timeout};
@@ -17,10 +21,6 @@ use tokio::time::{sleep, timeout};
 use super::args::HostArgs;
 use super::folder::{Folder, unusable};
 use super::sources::Sources;
-use crate::error::Failure;
-use crate::net::login::Saved;
-use crate::options::{Options, Servers, TlsArgs, hosts};
-use crate::print::text;
 
 pub(super) const LOG: &str = "jamd.log";
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

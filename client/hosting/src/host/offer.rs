@@ -3,14 +3,13 @@
 use std::io::{IsTerminal, stderr, stdin};
 use std::path::{Path, PathBuf};
 
+use jam_listener::error::Failure;
+use jam_listener::options::{Options, double_click};
+use jam_listener::print::text;
 use jam_world::system;
 
 use super::args::HostArgs;
 use super::{folder, prompt, sources};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::double_click;
-use crate::print::text;
 
 /// A script may run at a terminal with nobody to answer.
 const ANSWER_TIMEOUT_SECS: u16 = 30;
@@ -62,7 +61,7 @@ fn ask(found: Option<&Path>, mut is_present: bool) -> Option<PathBuf> {
 /// Some terminals escape a dropped path with backslashes, which may also be part of a path.
 fn typed_folder(answer: &str) -> Result<PathBuf, Failure> {
     let validate =
-        |path: &str| sources::validate(Path::new(&crate::options::at_home(path.to_owned())));
+        |path: &str| sources::validate(Path::new(&jam_listener::options::at_home(path.to_owned())));
     validate(answer).or_else(|failure| match shlex::split(answer).as_deref() {
         Some([unescaped]) => validate(unescaped).map_err(|_| failure),
         _ => Err(failure),

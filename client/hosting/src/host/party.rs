@@ -3,7 +3,15 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use jam_commands::common::edit::Editor;
+use jam_commands::common::view::View;
+use jam_commands::people::{calls, invites};
 use jam_lan::Scope;
+use jam_listener::error::Failure;
+use jam_listener::net::invite_link;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
@@ -17,15 +25,7 @@ use tokio::time::{Instant, sleep};
 use super::account::{self, OWN_INVITE_LIFETIME};
 use super::args::HostArgs;
 use super::folder::Folder;
-use crate::commands::cluster;
-use crate::commands::people::{calls, invites};
-use crate::common::edit::Editor;
-use crate::common::view::View;
-use crate::error::Failure;
-use crate::net::invite_link;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
+use crate::cluster;
 
 const LINK_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// The most that an invite allows.

@@ -7,9 +7,17 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::OptionFuture;
+use jam_commands::podcasts;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::player_args::PlayerArgs;
 use jam_proto::error_code::{ErrorCode, ErrorKind};
 use jam_proto::ids::RoomCode;
 use jam_proto::people::Denial;
+use jam_screen::commands::Commands;
+use jam_screen::device::Identity;
+use jam_screen::join::{FirstRoom, join_as};
+use jam_screen::signals::EndSignals;
 use jam_world::system;
 use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -18,12 +26,6 @@ use super::args::HostArgs;
 use super::folder::Folder;
 use super::party::{Link, Party};
 use super::{banner, music, next_party, node, quorum, schedule, speakers, watch};
-use crate::commands::podcasts;
-use crate::error::Failure;
-use crate::join::signals::EndSignals;
-use crate::join::{Commands, FirstRoom, Identity, join_as};
-use crate::options::Options;
-use crate::options::player_args::PlayerArgs;
 
 /// How long the player gets to close its device and restore the terminal.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use crossterm::event::{Event, KeyCode};
 use crossterm::terminal::{disable_raw_mode, enable_raw_mode};
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
+use jam_screen::keys;
 use jam_world::system;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::args::OnQuit;
 use super::banner;
-use crate::error::Failure;
-use crate::join::keys;
-use crate::options::Options;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The player's thread reads keys for up to 250 ms after the player has ended.

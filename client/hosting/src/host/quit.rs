@@ -2,6 +2,14 @@
 
 use std::time::Duration;
 
+use jam_commands::common::edit::Editor;
+use jam_commands::common::view::View;
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::ids::RoomCode;
 use jam_proto::wire::v1::{LeaveClusterReply, LeaveClusterRequest, ShowFailoverReply};
 use serde_json::json;
@@ -11,14 +19,6 @@ use super::args::{HostArgs, OnQuit};
 use super::folder::Folder;
 use super::last_backup::LastBackup;
 use super::{account, banner, friends, node, prompt, quorum};
-use crate::common::edit::Editor;
-use crate::common::view::View;
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 /// For each step that the exit can do without.
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);

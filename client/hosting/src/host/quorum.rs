@@ -6,8 +6,14 @@ use std::convert::Infallible;
 use std::path::Path;
 use std::time::Duration;
 
+use jam_commands::people::invites;
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::{Options, hosts};
+use jam_listener::print::text;
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::{ClusterStatusReply, ShowFailoverReply, ShowFailoverRequest};
+use jam_screen::pinned;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
@@ -15,12 +21,6 @@ use self::split::SplitReporter;
 use super::args::HostArgs;
 use super::folder::Folder;
 use super::{banner, defaults, node, rejoin};
-use crate::commands::people::invites;
-use crate::error::Failure;
-use crate::join::pinned;
-use crate::net::connection::ClusterConnection;
-use crate::options::{Options, hosts};
-use crate::print::text;
 
 const FAST_POLL: Duration = Duration::from_millis(25);
 const SLOW_POLL: Duration = Duration::from_secs(1);

@@ -5,6 +5,9 @@
 use std::path::Path;
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_world::system;
 use serde_json::json;
@@ -16,10 +19,7 @@ use super::logins::{self, Logins};
 use super::node::{self, Node};
 use super::sources::Sources;
 use super::{banner, defaults, prompt, quorum, swap, takeover};
-use crate::commands::cluster::recover::last_state;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::text;
+use crate::cluster::recover::last_state;
 
 /// A node that has just started gets this long to find the others.
 const SEARCH_TIME: Duration = Duration::from_secs(5);

@@ -3,6 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
 use serde::Deserialize;
@@ -14,9 +17,6 @@ use super::folder::{Folder, NODE, SUBSONIC_PASSWORD, State, read_state};
 use super::node::Node;
 use super::sources::Sources;
 use super::{banner, defaults, swap};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::text;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 

@@ -5,6 +5,10 @@ use std::io::{BufReader, ErrorKind};
 use std::path::Path;
 
 use jam_backup::SEED;
+use jam_commands::podcasts::Subscriptions;
+use jam_listener::error::Failure;
+use jam_listener::options::{Options, hosts};
+use jam_listener::print::text;
 use jam_proto::people::{Actor, Kind, Person, Purpose};
 use jam_proto::room::Room;
 use jam_proto::rules::Role;
@@ -15,14 +19,10 @@ use serde_json::json;
 use super::args::HostArgs;
 use super::folder::{BACKUPS, Folder, PASSWORD, SONGS, State, unusable};
 use super::{account, backups, banner, founder, party, prompt, second_folder, swap};
-use crate::commands::cluster::backup::args::BackupPlace;
-use crate::commands::cluster::backup::choice::{Choice, choose, warn_of_newer_in};
-use crate::commands::cluster::backup::encryption::SecretKeys;
-use crate::commands::cluster::backup::{self, attachments};
-use crate::commands::podcasts::Subscriptions;
-use crate::error::Failure;
-use crate::options::{Options, hosts};
-use crate::print::text;
+use crate::cluster::backup::args::BackupPlace;
+use crate::cluster::backup::choice::{Choice, choose, warn_of_newer_in};
+use crate::cluster::backup::encryption::SecretKeys;
+use crate::cluster::backup::{self, attachments};
 
 pub(super) async fn run(
     typed: &Options,

@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use jam_commands::common::order::read;
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::print::dates;
 use jam_proto::wire::log::v1::FireTime;
 use jam_proto::wire::v1::schedule_client::ScheduleClient;
 use jam_proto::wire::v1::{RoomSchedule, ShowScheduleRequest, WeeklyTime};
@@ -9,10 +13,6 @@ use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
 use super::party::Party;
-use crate::common::order::read;
-use crate::error::Failure;
-use crate::options::target::Target;
-use crate::print::dates;
 
 const POLL: Duration = Duration::from_millis(200);
 /// A new leader first waits five seconds for the listeners.

@@ -15,6 +15,9 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use indicatif::ProgressBar;
 use jam_fetch::Url;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_world::World;
 use serde_json::json;
@@ -27,11 +30,8 @@ pub(super) use self::settings::{check_key, configure, inherit_key};
 use super::backup_thread::on_thread;
 use super::banner;
 use super::folder::{self, BACKUPS};
-use crate::commands::cluster::backup::encryption::PublicKey;
-use crate::commands::cluster::backup::listing::has_encrypted_backups;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::text;
+use crate::cluster::backup::encryption::PublicKey;
+use crate::cluster::backup::listing::has_encrypted_backups;
 
 const RETRY_PAUSE: Duration = Duration::from_secs(5 * 60);
 
@@ -199,7 +199,7 @@ mod tests {
     use jam_proto::wire::v1::BackupHead;
 
     use super::*;
-    use crate::commands::cluster::backup::encryption::test_keys::PUBLIC;
+    use crate::cluster::backup::encryption::test_keys::PUBLIC;
 
     /// A new data folder, which copies to `disk` beside it.
     fn machine(home: &Path, name: &str, settings: SecondFolder) -> Arc<Copier> {

@@ -7,15 +7,15 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use jam_commands::common::hosted::folders::MusicFolder;
+use jam_listener::error::Failure;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_world::system;
 
 use super::args::HostArgs;
 use super::folder::{Folder, SUBSONIC_PASSWORD, Server, State};
 use super::subsonic;
-use crate::common::hosted::folders::MusicFolder;
-use crate::error::Failure;
-use crate::print::text;
 
 /// Of a generated name. With a number, it stays within the node's limit of 64.
 const NAME_BYTES_MAX: usize = 56;

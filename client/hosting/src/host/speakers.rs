@@ -5,14 +5,14 @@ use std::future::pending;
 use std::net::Ipv6Addr;
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::songs::disk::CacheLimit;
 use tokio::time::sleep;
 
 use super::banner;
 use super::party::Party;
-use crate::commands::bridge;
-use crate::error::Failure;
-use crate::options::target::Target;
-use crate::songs::disk::CacheLimit;
+use crate::bridge;
 
 const RETRY_PAUSE: Duration = Duration::from_secs(3);
 

@@ -2,9 +2,10 @@
 
 use std::io::{self, BufRead, IsTerminal, Read, stdin};
 
+use jam_listener::error::Failure;
+
 use super::args::HostArgs;
 use super::folder::{Folder, SUBSONIC_PASSWORD, Server};
-use crate::error::Failure;
 
 /// Holds a new password until the node has read it and accepted the command line.
 pub(super) const PENDING_PASSWORD: &str = "subsonic-password.new";

@@ -6,8 +6,9 @@ mod logind;
 use std::convert::Infallible;
 use std::future::pending;
 
+use jam_listener::options::Options;
+
 use super::folder::Folder;
-use crate::options::Options;
 
 /// Without logind, a machine that sleeps keeps its vote, like one that has crashed.
 #[cfg_attr(not(target_os = "linux"), allow(unused_variables, reason = "only Linux has logind"))]

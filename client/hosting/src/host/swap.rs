@@ -7,11 +7,11 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use jam_listener::error::Failure;
 use jam_world::system::{create_private_folder, sync_path};
 
 use super::folder::{Folder, NODE, PASSWORD, STATE, SUBSONIC_PASSWORD, State, unusable};
 use super::node;
-use crate::error::Failure;
 
 pub(super) const NEXT: &str = "next";
 

@@ -4,12 +4,12 @@ use std::fs::File;
 use std::path::Path;
 use std::time::Duration;
 
+use jam_listener::error::Failure;
 use jam_world::system::is_locked;
 use tokio::time::{Instant, sleep};
 
 use super::folder::{Folder, unusable};
 use super::swap;
-use crate::error::Failure;
 
 const REQUEST: &str = "takeover.lock";
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

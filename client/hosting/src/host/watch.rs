@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use jam_commands::common::view::View;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_world::system::Awake;
@@ -10,9 +13,6 @@ use tokio::time::{Instant, sleep};
 use super::friends::Presence;
 use super::party::{Link, Party};
 use super::{banner, idle_speaker, next_party};
-use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::Options;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 

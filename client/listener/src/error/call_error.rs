@@ -11,16 +11,16 @@ use tonic::{Code, Status};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CallError {
     /// Stable, for programs. Its kind says whether the request may have been applied.
-    pub code: ErrorCode,
+    pub(crate) code: ErrorCode,
     /// A plain sentence.
     pub message: String,
     /// How long the node wants to be left alone before it is asked again.
-    pub wait: Duration,
+    pub(crate) wait: Duration,
 }
 
 impl CallError {
     /// Without a wait.
-    pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+    pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self { code, message: message.into(), wait: Duration::ZERO }
     }
 
@@ -51,7 +51,7 @@ impl CallError {
     }
 
     /// What it says about the request.
-    pub fn kind(&self) -> ErrorKind {
+    pub(crate) fn kind(&self) -> ErrorKind {
         self.code.kind()
     }
 }

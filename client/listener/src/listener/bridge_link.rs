@@ -27,7 +27,7 @@ const REFUSED_PAUSE: Duration = Duration::from_secs(3);
 const REMEMBERED_MAX: usize = 256;
 const ERROR_CHARS_MAX: usize = 300;
 
-pub(crate) struct BridgeLink {
+pub struct BridgeLink {
     bridge: Arc<Bridge>,
     world: World,
     nodes: Retrying,
@@ -143,11 +143,11 @@ fn apply(bridge: &Bridge, asked: &wire::ChangeBridgeRequest) -> Result<(), Error
 }
 
 /// An error with its cause.
-pub(crate) fn explain(error: &Error) -> String {
+pub fn explain(error: &Error) -> String {
     error.source().map_or_else(|| error.to_string(), |cause| format!("{error} ({cause})"))
 }
 
-pub(crate) fn device_to_wire(device: &Device) -> wire::BridgeDevice {
+pub fn device_to_wire(device: &Device) -> wire::BridgeDevice {
     wire::BridgeDevice {
         id: device.id.clone(),
         name: device.name.clone(),

@@ -17,10 +17,10 @@ use std::sync::atomic::AtomicBool;
 
 use arc_swap::ArcSwapOption;
 use futures_util::FutureExt;
+use jam_audio::ClockView;
 use jam_proto::wire::v1::ListenerReport;
 use tokio::sync::{oneshot, watch};
 
-use crate::audio::ClockView;
 use crate::error::Failure;
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::Reporter;

@@ -12,6 +12,8 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
+use jam_audio::live::{LiveChunks, StreamKey};
+use jam_audio::{ClockView, PlayerStatus};
 use jam_link::Address;
 use jam_proto::ids::RoomCode;
 use jam_proto::live::{DELAY_MS_MAX, chunk};
@@ -22,7 +24,6 @@ use jam_proto::wire::v1::{ChunkList, FetchChunksRequest, LiveChunk};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
-use crate::audio::{ClockView, LiveChunks, PlayerStatus, StreamKey};
 use crate::net::connection::nodes::NodeDirectory;
 use crate::print::live::LiveDetails;
 

@@ -10,9 +10,9 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use jam_audio::{OutputSpec, Player, VirtualSpec};
 use jam_proto::ids::RoomCode;
 
-use crate::audio::{OutputSpec, Player, VirtualSpec};
 use crate::held_file::{self, HeldFile};
 
 const FOLDER: &str = "outputs";
@@ -22,7 +22,7 @@ const SETTLE: Duration = Duration::from_millis(400);
 
 /// What a player wants of its output.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Demand {
+pub struct Demand {
     pub has_sound: bool,
     pub is_room_playing: bool,
     /// How often it has taken the sound.
@@ -33,7 +33,7 @@ pub(crate) struct Demand {
 type Update = (String, Demand);
 
 /// Ends when it is dropped.
-pub(crate) struct OutputClaim {
+pub struct OutputClaim {
     /// `None`: a sound card, which the player names.
     virtual_name: Option<String>,
     updates: Sender<Update>,

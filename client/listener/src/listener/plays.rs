@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use jam_audio::PlayerState;
 use jam_proto::plays::{BATCH_SPANS_MAX, COUNTS_AFTER_MS};
 use jam_proto::room::Room;
 use jam_proto::time::{Flicks, SharedTime};
@@ -11,7 +12,6 @@ use tokio::time::Instant;
 
 use super::retry::Retrying;
 use super::{Listener, ListenerSnapshot};
-use crate::audio::PlayerState;
 
 /// Snapshots that are further apart say nothing about the time between them, because the process was stopped.
 const SNAPSHOT_GAP_MAX: Flicks = Flicks::from_secs(3);
@@ -78,7 +78,8 @@ impl PlayReporter {
     }
 
     /// What a node wants the listener to know. Each notice is returned once.
-    pub(crate) fn take_notice(&mut self) -> Option<String> {
+    #[doc(hidden)]
+    pub fn take_notice(&mut self) -> Option<String> {
         self.untold_notice.take()
     }
 

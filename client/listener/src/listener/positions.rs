@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use jam_audio::PlayerState;
 use jam_proto::event::Entry;
 use jam_proto::library::Selection;
 use jam_proto::time::Flicks;
@@ -13,7 +14,6 @@ use tokio::time::{Instant, timeout};
 
 use super::retry::Retrying;
 use super::{Listener, ListenerSnapshot};
-use crate::audio::PlayerState;
 
 /// The most progress that a crash can lose.
 const REPORT_INTERVAL: Duration = Duration::from_secs(15);
@@ -25,7 +25,7 @@ const BEFORE_RESUME: Flicks = Flicks::from_secs(2);
 
 /// Reports the position in an episode. Call [`PositionReporter::step`] at least once a second.
 #[derive(Default)]
-pub(crate) struct PositionReporter {
+pub struct PositionReporter {
     heard: Option<Heard>,
     tasks: JoinSet<()>,
 }

@@ -1,13 +1,14 @@
 //! A listener as one of an account's speakers: it stays listed, takes part in hand-offs, and obeys the remote volume.
 
-pub(crate) mod away;
+pub mod away;
 mod handoff;
-pub(crate) mod standby;
+pub mod standby;
 
 use std::collections::VecDeque;
 use std::future::pending;
 use std::time::Duration;
 
+use jam_audio::PlayerState;
 use jam_proto::ids::RoomCode;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1 as wire;
@@ -16,11 +17,11 @@ use tokio::time::{Instant, sleep};
 
 use super::retry::Retrying;
 use super::{Listener, ListenerSnapshot};
-use crate::audio::PlayerState;
 use crate::error::Failure;
 use crate::error::call_error::CallError;
 use crate::net::connection::NodeClient;
-pub(crate) use handoff::Level;
+
+pub use handoff::Level;
 use handoff::{Handoff, Ready, Request};
 use standby::{Assignment, Standby};
 
@@ -109,7 +110,8 @@ impl Speaker {
     }
 
     /// Offers it as a house speaker. Call this before the first step.
-    pub(crate) fn join_house(&mut self) {
+    #[doc(hidden)]
+    pub fn join_house(&mut self) {
         self.handoff.own.is_house = true;
     }
 
@@ -125,12 +127,14 @@ impl Speaker {
     }
 
     /// Whether the cluster has listed it as a house speaker.
-    pub(crate) fn is_in_house(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_in_house(&self) -> bool {
         self.handoff.row().is_some_and(|row| !row.house.is_empty())
     }
 
     /// When its sound ends here, if the cluster has moved it to another room or person.
-    pub(crate) fn left_at_ms(&self) -> Option<i64> {
+    #[doc(hidden)]
+    pub fn left_at_ms(&self) -> Option<i64> {
         self.handoff.departed().map(|row| row.at_ms)
     }
 
@@ -230,7 +234,8 @@ impl Speaker {
     }
 
     /// As [`Self::send`]. With `take_over`, it interrupts somebody else who is using that speaker.
-    pub(crate) fn send_or_take_over(&mut self, id: &str, also: bool, take_over: bool) {
+    #[doc(hidden)]
+    pub fn send_or_take_over(&mut self, id: &str, also: bool, take_over: bool) {
         self.has_input = true;
         if id == self.id() {
             self.handoff.take_when_ready = Some(also);
@@ -244,7 +249,8 @@ impl Speaker {
     }
 
     /// Silences a speaker.
-    pub(crate) fn stop(&mut self, id: &str) {
+    #[doc(hidden)]
+    pub fn stop(&mut self, id: &str) {
         self.has_input = true;
         let stop =
             wire::AdjustSpeakerRequest { speaker: id.into(), stop: true, ..Default::default() };
@@ -252,20 +258,24 @@ impl Speaker {
     }
 
     /// The other speakers that sound in this room.
-    pub(crate) fn others(&self) -> impl Iterator<Item = &wire::Speaker> {
+    #[doc(hidden)]
+    pub fn others(&self) -> impl Iterator<Item = &wire::Speaker> {
         self.handoff.others()
     }
 
     /// The room whose sound it was asked to take.
-    pub(crate) fn asked_room(&self) -> Option<RoomCode> {
+    #[doc(hidden)]
+    pub fn asked_room(&self) -> Option<RoomCode> {
         RoomCode::parse(&self.handoff.listed()?.asked_room).ok()
     }
 
-    pub(crate) fn level(&self, id: &str) -> Level {
+    #[doc(hidden)]
+    pub fn level(&self, id: &str) -> Level {
         self.handoff.level(id)
     }
 
-    pub(crate) fn set_level(&mut self, id: String, level: Level) {
+    #[doc(hidden)]
+    pub fn set_level(&mut self, id: String, level: Level) {
         self.has_input = true;
         self.handoff.levels.insert(id, level);
     }
@@ -353,6 +363,6 @@ async fn send(
     }
 }
 
-pub(crate) fn request_id() -> String {
+pub fn request_id() -> String {
     format!("{:032x}", rand::random::<u128>())
 }

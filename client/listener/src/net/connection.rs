@@ -109,12 +109,14 @@ impl ClusterConnection {
         self.deadline = Instant::now() + patience;
     }
 
-    pub(crate) fn time_left(&self) -> Duration {
+    #[doc(hidden)]
+    pub fn time_left(&self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }
 
     /// Lets one attempt take until the deadline, as copying a song may. Keep-alive pings still detect a node that has stopped.
-    pub(crate) fn allow_slow_answers(&mut self) {
+    #[doc(hidden)]
+    pub fn allow_slow_answers(&mut self) {
         self.attempt_timeout = Duration::MAX;
     }
 
@@ -148,14 +150,16 @@ impl ClusterConnection {
     }
 
     /// The nodes and their roles, for a listener.
-    pub(crate) fn directory(&self) -> Arc<NodeDirectory> {
+    #[doc(hidden)]
+    pub fn directory(&self) -> Arc<NodeDirectory> {
         let directory = NodeDirectory::new(self.dialer.clone(), self.addresses());
         directory.note_status(&self.status);
         directory
     }
 
     /// A copy that uses a listener's nodes, and holds no connection until it is used.
-    pub(crate) fn with_directory(&self, directory: Arc<NodeDirectory>) -> Self {
+    #[doc(hidden)]
+    pub fn with_directory(&self, directory: Arc<NodeDirectory>) -> Self {
         let mut copy = Self { directory: Some(directory), ..self.clone() };
         copy.release();
         copy
@@ -169,7 +173,8 @@ impl ClusterConnection {
     }
 
     /// Switches to the listener's connection to its home node. Returns false if there is none.
-    pub(crate) fn use_home(&mut self) -> bool {
+    #[doc(hidden)]
+    pub fn use_home(&mut self) -> bool {
         let Some(home) = self.directory.as_ref().and_then(|nodes| nodes.home()) else {
             return false;
         };
@@ -178,7 +183,8 @@ impl ClusterConnection {
     }
 
     /// In a listener, replaces the connection in use by one that connects only when it is needed.
-    pub(crate) fn release(&mut self) {
+    #[doc(hidden)]
+    pub fn release(&mut self) {
         let order = self.directory.as_ref().map(|nodes| nodes.best_first()).unwrap_or_default();
         if let Some(best) = order.first() {
             self.door = self.dialer.door(jam_link::channel(self.dialer.world(), best, OPTIONS));

@@ -140,11 +140,8 @@ impl Login {
 
     /// Registers this guest login as an account. The request carries the device's current refresh token, which no other process can
     /// rotate meanwhile.
-    pub(crate) async fn register(
-        &self,
-        channel: Channel,
-        asked: Credentials,
-    ) -> Result<Person, Status> {
+    #[doc(hidden)]
+    pub async fn register(&self, channel: Channel, asked: Credentials) -> Result<Person, Status> {
         let (_lock, mut saved) = self.lock().await.map_err(|error| self.trouble(&error))?;
         if !saved.next.is_empty() {
             saved = self.rotate(saved, channel.clone()).await?;

@@ -12,7 +12,7 @@ use super::connection::Dialer;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Whether a URL leads each machine to itself.
-pub(crate) fn is_local_only(url: &str) -> bool {
+pub fn is_local_only(url: &str) -> bool {
     let url = url.parse::<Uri>().unwrap_or_default();
     let host = url.host().unwrap_or_default().trim_matches(['[', ']']).to_ascii_lowercase();
     let ip = host.parse::<IpAddr>().map(|ip| ip.to_canonical());
@@ -21,7 +21,7 @@ pub(crate) fn is_local_only(url: &str) -> bool {
 }
 
 /// Why a link may not work for others. `node` is the advertised address in it, if it has one; it gets no credentials.
-pub(crate) async fn warning(link: &str, node: Option<&str>, dialer: &Dialer) -> Option<String> {
+pub async fn warning(link: &str, node: Option<&str>, dialer: &Dialer) -> Option<String> {
     let problem = if is_local_only(link) {
         "this link works only on the node's own machine".to_owned()
     } else {

@@ -25,7 +25,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(1800);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 const ERROR_BYTES_MAX: usize = 4096;
 
-pub(crate) struct Fetch<'a> {
+pub struct Fetch<'a> {
     pub store: &'a Store,
     pub song: &'a ListedSong,
     pub kbps: u32,

@@ -27,12 +27,12 @@ const WAITING_MAX: usize = 20_000;
 const RENEWALS_PER_LEASE: u32 = 100;
 
 #[derive(Default, Serialize, Deserialize)]
-pub(crate) struct Ledger {
+pub struct Ledger {
     /// The user and the nodes of the last contact. Without a login, they identify the folder.
-    pub user: String,
-    pub servers: Vec<String>,
+    pub(crate) user: String,
+    pub(crate) servers: Vec<String>,
     /// By this machine's clock.
-    pub renewed_unix: i64,
+    pub(crate) renewed_unix: i64,
     lease_secs: u32,
     /// The last batch. Its plays are dropped once it is confirmed.
     batch: PlayBatch,
@@ -41,7 +41,7 @@ pub(crate) struct Ledger {
 
 /// A play that is in no batch yet.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Heard {
+pub struct Heard {
     /// Random.
     pub serial: u64,
     /// It may still grow, so it is sent only when no player runs.
@@ -134,16 +134,16 @@ impl Ledger {
 }
 
 /// A node that has answered.
-pub(crate) struct Contact {
-    pub node: NodeClient,
-    pub user: String,
-    pub servers: Vec<String>,
-    pub has_login: bool,
+pub struct Contact {
+    pub(crate) node: NodeClient,
+    pub(crate) user: String,
+    pub(crate) servers: Vec<String>,
+    pub(crate) has_login: bool,
 }
 
 impl Contact {
     /// Renews the lease, and reports all plays. Cancel safe.
-    pub async fn check_in(&self, store: &Store) -> Result<(), Failure> {
+    pub(crate) async fn check_in(&self, store: &Store) -> Result<(), Failure> {
         let mut client = self.node.service(OfflineClient::new);
         let lease = client.lease(LeaseRequest::default()).await.map_err(failure)?;
         let mut batch = Ledger::renew(store, self, lease.into_inner().lease_secs)?.batch;
@@ -163,7 +163,7 @@ impl Contact {
     }
 }
 
-pub(crate) fn now_unix() -> i64 {
+pub fn now_unix() -> i64 {
     surroundings::world().clock.unix_secs()
 }
 

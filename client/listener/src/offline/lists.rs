@@ -12,14 +12,14 @@ const FILE: &str = "lists";
 const DEFAULT_BYTES_MAX: u64 = 10_000_000_000;
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Lists {
+pub struct Lists {
     /// For all songs together.
     pub bytes_max: u64,
     pub all: Vec<List>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct List {
+pub struct List {
     pub id: String,
     pub title: String,
     /// The highest bitrate; 0: the originals.
@@ -28,12 +28,12 @@ pub(crate) struct List {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct ListedSong {
+pub struct ListedSong {
     pub id: String,
     pub title: String,
     pub artist: String,
     pub album: String,
-    pub album_artist: String,
+    pub(crate) album_artist: String,
     /// As the library last gave it.
     pub state: String,
     pub file: String,

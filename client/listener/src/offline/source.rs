@@ -5,6 +5,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use jam_audio::{SampleSource, SongSource};
 use jam_media::Decoder;
 use jam_proto::event::{Entry, Song};
 use jam_proto::ids::TrackId;
@@ -13,16 +14,15 @@ use jam_proto::loudness::Gain;
 use super::lists::{ListedSong, Lists};
 use super::sealed::Reader;
 use super::store::{Info, Store};
-use crate::audio::{SampleSource, SongSource};
 use crate::error::Failure;
 
 /// The songs that are complete.
-pub(crate) struct Downloaded {
+pub struct Downloaded {
     pub store: Store,
     pub songs: BTreeMap<TrackId, Playable>,
 }
 
-pub(crate) struct Playable {
+pub struct Playable {
     /// In the library.
     pub id: String,
     pub song: Arc<Song>,

@@ -17,7 +17,7 @@ const KEY: &str = "key";
 const SONGS: &str = "songs";
 
 #[derive(Clone)]
-pub(crate) struct Store {
+pub struct Store {
     folder: PathBuf,
     key: Key,
 }
@@ -68,7 +68,7 @@ impl Store {
     }
 
     /// Deletes a folder, if there is one. The key goes first, so an interruption leaves nothing that plays.
-    pub fn remove(folder: &Path) -> Result<(), Failure> {
+    pub(crate) fn remove(folder: &Path) -> Result<(), Failure> {
         ignore_missing(fs::remove_file(folder.join(KEY)))
             .and_then(|()| ignore_missing(fs::remove_dir_all(folder)))
             .map_err(|error| Failure::local(format!("can't delete {}", folder.display()), error))

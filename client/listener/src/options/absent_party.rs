@@ -12,7 +12,8 @@ use crate::print::text;
 
 impl Options {
     /// The command that starts the party in this data folder.
-    pub(crate) fn host_command(&self, data: &Path) -> String {
+    #[doc(hidden)]
+    pub fn host_command(&self, data: &Path) -> String {
         let home = || home_folder("XDG_DATA_HOME", ".local/share", "--data").ok();
         let base = self.state_dir.clone().or_else(home);
         let default = base.and_then(|base| std::path::absolute(base.join(hosts::FOUNDED)).ok());
@@ -24,7 +25,8 @@ impl Options {
     }
 
     /// The error message for a command without servers, if that is because `jam host` has stopped.
-    pub(crate) fn stopped_party(&self) -> Option<String> {
+    #[doc(hidden)]
+    pub fn stopped_party(&self) -> Option<String> {
         if !self.given_servers().is_empty() {
             return None;
         }
@@ -35,7 +37,8 @@ impl Options {
     }
 
     /// Adds how to start the party, if the servers that do not answer are those of a stopped `jam host`.
-    pub(crate) fn mention_stopped_host(&self, failure: Failure) -> Failure {
+    #[doc(hidden)]
+    pub fn mention_stopped_host(&self, failure: Failure) -> Failure {
         let command = || {
             let login = hosts::stopped(&self.state_dir().ok()?)?;
             let host = Saved::read(World::real().disk.as_ref(), &login).ok()?;
@@ -53,7 +56,8 @@ impl Options {
     }
 
     /// A guest has no password to log in with. Nodes keep their advice, since released clients compare its text.
-    pub(crate) fn advise_guest(&self, failure: Failure) -> Failure {
+    #[doc(hidden)]
+    pub fn advise_guest(&self, failure: Failure) -> Failure {
         let is_guest = || self.logged_in().login.is_some_and(|login| login.saved().reach.as_guest);
         let message = failure.to_string();
         match message.split_once("; run `jam login`") {
@@ -77,9 +81,9 @@ mod tests {
     use jam_proto::wire::v1 as wire;
 
     use super::*;
-    use crate::cli::Cli;
     use crate::net::login::Reach;
     use crate::options::Servers;
+    use crate::options::tests::Cli;
 
     fn options(state_dir: &Path) -> Options {
         let state_dir = state_dir.to_str().expect("UTF-8");

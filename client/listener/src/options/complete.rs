@@ -15,7 +15,7 @@ use super::{Options, config_file};
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// Looks up the queue of the default room: each song with its number.
-pub(crate) type LookUp = fn(&Options, Duration) -> Option<Vec<(EntryId, String)>>;
+pub type LookUp = fn(&Options, Duration) -> Option<Vec<(EntryId, String)>>;
 
 /// Set once, since this layer knows nothing of the commands.
 static QUEUE: OnceLock<LookUp> = OnceLock::new();
@@ -24,29 +24,29 @@ static QUEUE: OnceLock<LookUp> = OnceLock::new();
 static PARSER: OnceLock<fn() -> Command> = OnceLock::new();
 
 /// Says how the line that is being completed is parsed.
-pub(crate) fn parse_by(parser: fn() -> Command) {
+pub fn parse_by(parser: fn() -> Command) {
     // A second one would be the same.
     let _ = PARSER.set(parser);
 }
 
 /// Says how entries are looked up when a shell asks for them.
-pub(crate) fn look_up_entries_by(queue: LookUp) {
+pub fn look_up_entries_by(queue: LookUp) {
     // A second one would be the same.
     let _ = QUEUE.set(queue);
 }
 
 /// Completes the room of a command.
-pub(crate) fn rooms() -> ArgValueCompleter {
+pub fn rooms() -> ArgValueCompleter {
     ArgValueCompleter::new(known_rooms)
 }
 
 /// Completes an entry of the room that `--room` names, or of the default one.
-pub(crate) fn entries() -> ArgValueCompleter {
+pub fn entries() -> ArgValueCompleter {
     ArgValueCompleter::new(queued)
 }
 
 /// Completes a word that may be either.
-pub(crate) fn rooms_and_entries() -> ArgValueCompleter {
+pub fn rooms_and_entries() -> ArgValueCompleter {
     ArgValueCompleter::new(|begun: &OsStr| {
         let mut words = known_rooms(begun);
         words.extend(queued(begun));

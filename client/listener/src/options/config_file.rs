@@ -54,7 +54,7 @@ impl ScreenTables {
 ///
 /// # Errors
 /// If it can't be read, or holds something that is no flag.
-pub(crate) fn apply(command: Command) -> Result<Command, Failure> {
+pub fn apply(command: Command) -> Result<Command, Failure> {
     let Some((path, text)) = read()? else { return Ok(command) };
     with_defaults(command, &text, &path)
 }
@@ -143,7 +143,7 @@ mod tests {
     use clap::{CommandFactory, FromArgMatches};
 
     use super::*;
-    use crate::cli::{Cli, Verb};
+    use crate::options::tests::{Cli, Verb};
 
     fn read(text: &str, line: &[&str]) -> Result<Cli, String> {
         let command = with_defaults(Cli::command(), text, Path::new("config.toml"));

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 /// Whether this process was started that way, or by dropping folders on it.
-pub(crate) fn has_happened() -> bool {
+pub fn has_happened() -> bool {
     let mut dropped = std::env::args_os().skip(1).map(PathBuf::from);
     jam_world::system::has_own_window() && dropped.all(|path| path.is_absolute())
 }
 
 /// The process's arguments, with `host` if that is implied.
-pub(crate) fn command_line() -> impl Iterator<Item = OsString> {
+pub fn command_line() -> impl Iterator<Item = OsString> {
     let mut words =
         std::env::args_os().map(|word| if cfg!(windows) { unquoted(word) } else { word });
     words.next().into_iter().chain(has_happened().then(|| "host".into())).chain(words)
@@ -25,7 +25,7 @@ fn unquoted(word: OsString) -> OsString {
 }
 
 /// Runs `host` if the user agrees, and keeps the window open after an error or a panic.
-pub(crate) fn offer(host: impl FnOnce() -> ExitCode + std::panic::UnwindSafe) -> ExitCode {
+pub fn offer(host: impl FnOnce() -> ExitCode + std::panic::UnwindSafe) -> ExitCode {
     eprintln!("Jam plays your music in sync on your friends' phones and computers.");
     eprintln!("For all its commands, run `jam --help` in a terminal.\n");
     let answer = ask("Host a party on this computer? [Y/n] ");

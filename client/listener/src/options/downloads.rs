@@ -20,7 +20,8 @@ const CHECK_IN_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Options {
     /// The folder for downloads from a cluster.
-    pub(crate) fn downloads_from(&self, cluster: &ClusterConnection) -> Result<PathBuf, Failure> {
+    #[doc(hidden)]
+    pub fn downloads_from(&self, cluster: &ClusterConnection) -> Result<PathBuf, Failure> {
         if let Some(folder) = self.downloads_of_login() {
             return Ok(folder);
         }
@@ -29,7 +30,8 @@ impl Options {
     }
 
     /// Finds the downloads without a node. Without a login, they are those that fit the flags and were renewed last.
-    pub(crate) fn downloads(&self) -> Result<Option<Store>, Failure> {
+    #[doc(hidden)]
+    pub fn downloads(&self) -> Result<Option<Store>, Failure> {
         if let Some(folder) = self.downloads_of_login() {
             return Store::exists(&folder).then(|| Store::open(&folder)).transpose();
         }
@@ -49,7 +51,8 @@ impl Options {
         Ok(fitting.into_iter().max_by_key(|it| it.0).map(|it| it.1))
     }
 
-    pub(crate) fn contact(&self, cluster: &ClusterConnection) -> Result<Contact, Failure> {
+    #[doc(hidden)]
+    pub fn contact(&self, cluster: &ClusterConnection) -> Result<Contact, Failure> {
         let servers = cluster.addresses().iter().map(ToString::to_string).collect();
         let has_login = self.login.is_some();
         Ok(Contact { node: cluster.door(), user: self.user()?, servers, has_login })
@@ -80,7 +83,8 @@ impl Options {
     }
 
     /// Removes the login's downloads, if it has any.
-    pub(crate) fn remove_downloads(&self) -> Result<(), Failure> {
+    #[doc(hidden)]
+    pub fn remove_downloads(&self) -> Result<(), Failure> {
         if let Some(folder) = self.downloads_of_login().filter(|folder| folder.exists()) {
             Store::remove(&folder)?;
             self.output().remark("removed this login's downloads from this device");
@@ -89,7 +93,8 @@ impl Options {
     }
 
     /// Gives the login's downloads to the login that replaces it, if that is the same person's.
-    pub(crate) fn pass_downloads_to(&self, person: &[u8], token: &RefreshToken) {
+    #[doc(hidden)]
+    pub fn pass_downloads_to(&self, person: &[u8], token: &RefreshToken) {
         if let Some(saved) = self.login.as_ref().map(|login| login.saved())
             && saved.person == person
         {
@@ -98,7 +103,8 @@ impl Options {
     }
 
     /// Gives the downloads of an earlier login's device to a new login.
-    pub(crate) fn move_downloads(&self, device: &[u8], token: &RefreshToken) {
+    #[doc(hidden)]
+    pub fn move_downloads(&self, device: &[u8], token: &RefreshToken) {
         if let Ok(old) = self.state_dir().map(|it| it.join(FOLDER).join(hex::encode(device)))
             && Store::exists(&old)
             && let Err(error) = fs::rename(&old, old.with_file_name(hex::encode(token.device().0)))

@@ -54,7 +54,8 @@ impl Options {
 
     /// Repeats `attempt` until the cluster is there, for a player that may boot before it. Gives up only at a refusal, or after
     /// `limit`. It says why it waits, since a wrong address looks like a node that is off.
-    pub(crate) async fn wait_for_cluster<T>(
+    #[doc(hidden)]
+    pub async fn wait_for_cluster<T>(
         &self,
         limit: Option<Duration>,
         attempt: impl AsyncFn(&Self) -> Result<T, Failure>,
@@ -82,7 +83,8 @@ impl Options {
     }
 
     /// For a command that reports a split in its own display.
-    pub(crate) fn omit_split_warning() {
+    #[doc(hidden)]
+    pub fn omit_split_warning() {
         IS_SPLIT_REPORTED.store(true, Ordering::Relaxed);
     }
 
@@ -146,7 +148,7 @@ mod tests {
     use jam_proto::error_code::ErrorCode;
 
     use super::*;
-    use crate::cli::Cli;
+    use crate::options::tests::Cli;
 
     /// Waits for a cluster that fails with these codes, and then answers.
     async fn wait(limit: Option<Duration>, codes: &[ErrorCode]) -> Result<(), ErrorCode> {

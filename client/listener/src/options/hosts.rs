@@ -12,14 +12,14 @@ use jam_world::system::{self, is_locked};
 
 const FOLDER: &str = "hosts";
 /// The default data folder of a party that was founded on this machine.
-pub(crate) const FOUNDED: &str = "host";
+pub const FOUNDED: &str = "host";
 /// In the data folder of a host that has no quorum: the address of its node.
-pub(crate) const WAITING: &str = "waiting";
+pub const WAITING: &str = "waiting";
 /// In the data folder of a host.
-pub(crate) const ADMIN_TOKEN: &str = "node/admin-token";
+pub const ADMIN_TOKEN: &str = "node/admin-token";
 
 /// Offers a login to other commands until the returned file is closed.
-pub(crate) fn register(state_dir: &Path, login: &Path) -> io::Result<File> {
+pub fn register(state_dir: &Path, login: &Path) -> io::Result<File> {
     let folder = state_dir.join(FOLDER);
     fs::create_dir_all(&folder)?;
     // Keeps two hosts that start at once from removing each other's new file.
@@ -34,7 +34,7 @@ pub(crate) fn register(state_dir: &Path, login: &Path) -> io::Result<File> {
 }
 
 /// The login files of the running hosts, in the order in which these started.
-pub(crate) fn logins(state_dir: &Path) -> Vec<PathBuf> {
+pub fn logins(state_dir: &Path) -> Vec<PathBuf> {
     let running = entries(state_dir).into_iter().filter(|path| is_locked(path));
     running.filter_map(|path| Some(system::os_str(&fs::read(path).ok()?).into())).collect()
 }

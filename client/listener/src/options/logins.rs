@@ -77,13 +77,15 @@ impl Options {
     }
 
     /// Whether the login is that of a running `jam host`.
-    pub(crate) fn has_host_login(&self) -> bool {
+    #[doc(hidden)]
+    pub fn has_host_login(&self) -> bool {
         let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
         self.login.as_ref().is_some_and(|login| hosts.iter().any(|path| path == login.path()))
     }
 
     /// Points to a running `jam host` if a saved login led to another cluster, which does not answer.
-    pub(crate) fn mention_host(&self, failure: Failure) -> Failure {
+    #[doc(hidden)]
+    pub fn mention_host(&self, failure: Failure) -> Failure {
         if failure.code() != ErrorCode::Unreachable
             || !self.given_servers().is_empty()
             || self.has_admin_token()
@@ -104,7 +106,8 @@ impl Options {
     }
 
     /// The same with the admin token of a `jam host` that has no quorum, if these options lead to that host or nowhere.
-    pub(crate) fn or_waiting_host(&self) -> Self {
+    #[doc(hidden)]
+    pub fn or_waiting_host(&self) -> Self {
         let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
         let is_meant = |path: &&PathBuf| match &self.login {
             Some(login) => login.path() == *path,

@@ -6,18 +6,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use clap::Args;
+use jam_audio::{Channel, TRIM_MS_MAX};
 use jam_cli::time_span;
 
 use super::config_file;
 use super::value_sources::ValueSources;
-use crate::audio::{Channel, TRIM_MS_MAX};
 use crate::songs::disk::CACHE_MB_DEFAULT;
 use crate::songs::quality::QualityLimit;
 
 const VOLUME_DEFAULT: u8 = 100;
 
 #[derive(Args, Debug, Clone)]
-pub(crate) struct PlayerArgs {
+pub struct PlayerArgs {
     /// Print one line per event instead of a live display
     #[arg(long)]
     pub headless: bool,
@@ -66,7 +66,7 @@ pub(crate) struct PlayerArgs {
 
 // Each command lists it after its own flags, so it is not part of `PlayerArgs`.
 #[derive(Args, Debug, Clone, Default)]
-pub(crate) struct ChannelArg {
+pub struct ChannelArg {
     /// Play one side of a stereo pair, or both sides as one [default: that of the last run, or stereo]
     #[arg(long, value_name = "CHANNEL", value_parser = Channel::ALL.map(Channel::as_str))]
     channel: Option<String>,
@@ -74,7 +74,7 @@ pub(crate) struct ChannelArg {
 
 /// What a flag, its variable or the config file has set. The rest is left to the device.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Choices {
+pub struct Choices {
     pub channel: Option<Channel>,
     pub cache_mb: Option<u64>,
     /// Shared by the players that one command starts.
@@ -108,7 +108,7 @@ impl Choices {
 }
 
 /// The value of `--cache-mb`, unless it is only the default.
-pub(crate) fn chosen_cache_mb(sources: &ValueSources, mb: u64) -> Option<u64> {
+pub fn chosen_cache_mb(sources: &ValueSources, mb: u64) -> Option<u64> {
     let is_chosen = mb != CACHE_MB_DEFAULT
         || sources.is_typed_or_from_variable("cache_mb")
         || config_file::sets("cache-mb");
@@ -116,7 +116,7 @@ pub(crate) fn chosen_cache_mb(sources: &ValueSources, mb: u64) -> Option<u64> {
 }
 
 /// Milliseconds that an output may be late or early.
-pub(crate) fn trim(text: &str) -> Result<f64, String> {
+pub fn trim(text: &str) -> Result<f64, String> {
     let ms: Option<f64> = text.parse().ok().filter(|ms: &f64| ms.abs() <= TRIM_MS_MAX);
     ms.ok_or_else(|| format!("must be milliseconds, from -{TRIM_MS_MAX} to {TRIM_MS_MAX}"))
 }

@@ -54,9 +54,7 @@ impl FromStr for SeekTo {
 }
 
 /// The command line with offsets after `seek`, such as `-1:00`, in seconds. Clap takes all but plain numbers for flags.
-pub(crate) fn with_plain_offsets<T: Into<OsString>>(
-    words: impl IntoIterator<Item = T>,
-) -> Vec<OsString> {
+pub fn with_plain_offsets<T: Into<OsString>>(words: impl IntoIterator<Item = T>) -> Vec<OsString> {
     let mut words: Vec<OsString> = words.into_iter().map(Into::into).collect();
     let flags = words.iter_mut().take_while(|word| word.to_str() != Some("--"));
     for word in flags.skip_while(|word| word.to_str() != Some("seek")) {

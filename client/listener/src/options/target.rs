@@ -101,7 +101,7 @@ impl Target {
     }
 
     /// The same, for a room that does not become the default.
-    pub(crate) fn for_one_command(cluster: ClusterConnection, room: RoomCode) -> Self {
+    pub fn for_one_command(cluster: ClusterConnection, room: RoomCode) -> Self {
         Self { cluster, room, known: None }
     }
 
@@ -165,12 +165,12 @@ impl Target {
     }
 
     /// Whether using this room takes the place of another default room.
-    pub(crate) fn replaces_default(&self) -> bool {
+    pub fn replaces_default(&self) -> bool {
         self.known.as_ref().and_then(KnownRooms::last).is_some_and(|last| last != self.room)
     }
 
     /// Notes that this process plays the room, until the result is dropped: see [`players`].
-    pub(crate) fn register_player(&self, options: &Options, is_host: bool) -> Option<HeldFile> {
+    pub fn register_player(&self, options: &Options, is_host: bool) -> Option<HeldFile> {
         let folder = players_folder(options, &self.cluster)?;
         // The default room is a convenience: the player itself is not affected.
         players::register(&folder, &self.room, is_host).ok()

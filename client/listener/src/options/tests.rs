@@ -1,8 +1,23 @@
-use clap::Parser;
+use clap::{Parser, Subcommand};
 use tonic::metadata::MetadataMap;
 
 use super::*;
-use crate::cli::Cli;
+use crate::options::player_args::PlayerArgs;
+
+/// The global options around two commands, in place of the command line of `jam`.
+#[derive(Parser)]
+pub(super) struct Cli {
+    #[command(flatten)]
+    pub options: Options,
+    #[command(subcommand)]
+    pub verb: Verb,
+}
+
+#[derive(Subcommand)]
+pub(super) enum Verb {
+    Rooms,
+    Join(Box<PlayerArgs>),
+}
 
 #[test]
 fn a_token_may_come_from_a_file() {

@@ -8,7 +8,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 /// Flatten it as the first field of a struct, because clap takes each later field's value out of
 /// the matches. By default, no value was given.
 #[derive(Clone, Default)]
-pub(crate) struct ValueSources(Option<ArgMatches>);
+pub struct ValueSources(Option<ArgMatches>);
 
 impl ValueSources {
     /// Whether the field of this name stands on the command line.

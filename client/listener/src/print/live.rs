@@ -9,13 +9,13 @@ use jam_proto::wire::v1 as wire;
 
 use super::text;
 
-pub(crate) const WAITING: &str = "waiting for the live sound";
+pub const WAITING: &str = "waiting for the live sound";
 /// Of the people who must upgrade. More are counted.
 const NAMES_MAX: usize = 5;
 
 /// What is known of live sound outside the log. Both texts come from its sender, and may be empty.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct LiveDetails {
+pub struct LiveDetails {
     /// The song that the stream names at the moment.
     pub title: String,
     /// Why the sender has no sound.
@@ -24,7 +24,7 @@ pub(crate) struct LiveDetails {
 
 /// What displays say of live sound below its caption. Its texts are fit for a terminal.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct LiveStatus {
+pub struct LiveStatus {
     /// Who started it.
     pub origin: String,
     /// Why it is silent for everybody, if that is known.
@@ -50,21 +50,21 @@ impl LiveStatus {
 }
 
 /// The song that waits for the live sound.
-pub(crate) fn what_follows(room: &Room, now: SharedTime) -> String {
+pub fn what_follows(room: &Room, now: SharedTime) -> String {
     let waiting = room.current_at(now).entry;
     let song = waiting.as_ref().map_or_else(|| "nothing yet".to_owned(), text::entry_song);
     format!("after the live sound: {song}")
 }
 
 /// Who cannot hear live sound, each once.
-pub(crate) fn outdated(listeners: &[wire::Listener]) -> Vec<&str> {
+pub fn outdated(listeners: &[wire::Listener]) -> Vec<&str> {
     let outdated = listeners.iter().filter(|listener| live::must_upgrade(listener));
     let names: BTreeSet<&str> = outdated.map(|listener| listener.user.as_str()).collect();
     names.into_iter().collect()
 }
 
 /// A sentence about those who cannot hear live sound, if there are any.
-pub(crate) fn upgrade_advice(listeners: &[wire::Listener]) -> Option<String> {
+pub fn upgrade_advice(listeners: &[wire::Listener]) -> Option<String> {
     let all = outdated(listeners);
     let names: Vec<String> = all.iter().take(NAMES_MAX).map(|name| text::clean(name)).collect();
     let more = match all.len() - names.len() {
@@ -76,7 +76,7 @@ pub(crate) fn upgrade_advice(listeners: &[wire::Listener]) -> Option<String> {
 }
 
 /// What happened to live sound. `by` is empty if it only followed something else, such as the start of a list.
-pub(crate) fn changed(by: &str, change: Change, live: &Live, problem: &str) -> String {
+pub fn changed(by: &str, change: Change, live: &Live, problem: &str) -> String {
     let who = text::clean(by);
     let name = text::clean(&live.name);
     match (change, live.hold) {
@@ -101,43 +101,10 @@ pub(crate) fn changed(by: &str, change: Change, live: &Live, problem: &str) -> S
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use std::sync::Arc;
-
-    use jam_proto::event::{Event, EventKind};
-    use jam_proto::ids::{EntryId, Revision, RoomCode};
     use jam_proto::level::FeatureLevel;
 
     use super::*;
-
-    pub(crate) const STREAM: EntryId = EntryId(50);
-
-    /// Bob starts the station Radio One in `room`. Returns the event.
-    pub(crate) fn start_station(room: &mut Room) -> Event {
-        let at = room.last_effective();
-        let live = wire::LiveSound {
-            stream: STREAM.0,
-            kind: "station".into(),
-            name: "Radio One".into(),
-            by: "bob".into(),
-            delay_ms: 8_000,
-            from: at.0,
-            ..wire::LiveSound::default()
-        };
-        let live = Arc::new(Live::from_wire(&live).expect("valid live sound"));
-        let kind = EventKind::LiveChanged { change: Change::Started, live, problem: String::new() };
-        let revision = Revision(room.revision().0 + 1);
-        let event = Event { revision, stamp: at, effective_at: at, by: "bob".into(), kind };
-        room.fold(&event).expect("it is the next one");
-        event
-    }
-
-    pub(crate) fn empty_room() -> Room {
-        let kind = EventKind::Created { code: RoomCode::from_random(7), name: "Attic".into() };
-        let at = SharedTime(0);
-        let by = "bob".into();
-        let created = Event { revision: Revision(1), stamp: at, effective_at: at, by, kind };
-        Room::begin(&created).expect("it begins a room")
-    }
+    use crate::live_room::{empty_room, start_station};
 
     #[test]
     fn a_streams_problem_stays_text() {

@@ -9,13 +9,14 @@ use tracing_subscriber::EnvFilter;
 use crate::error::Failure;
 
 /// All that Jam says itself, ALSA's messages among it, and what its libraries complain about.
-const LEVELS: &str = "warn,jam_audio=debug,jam_client=debug,jam_media=debug";
+const LEVELS: &str = "warn,jam_audio=debug,jam_client=debug,jam_commands=debug,jam_hosting=debug,\
+    jam_listener=debug,jam_media=debug,jam_screen=debug";
 
 /// Appends the log to a file from now on, until the answer is dropped.
 ///
 /// # Errors
 /// If the file can't be opened.
-pub(crate) fn start(path: &Path) -> Result<LogLines, Failure> {
+pub fn start(path: &Path) -> Result<LogLines, Failure> {
     // To open a named pipe for writing alone would wait for its reader.
     let file = OpenOptions::new().create(true).read(true).append(true).open(path);
     let cannot = |error| Failure::local(format!("can't write the log {}", path.display()), error);

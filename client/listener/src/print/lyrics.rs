@@ -8,7 +8,7 @@ use jam_proto::wire::v1::{LyricLine, SongLyrics};
 use super::text;
 
 /// The lines that began last. Empty before the first one, and for lyrics without times.
-pub(crate) fn current(lyrics: &SongLyrics, position: Flicks) -> Range<usize> {
+pub fn current(lyrics: &SongLyrics, position: Flicks) -> Range<usize> {
     let now_ms = position.as_nanos() / 1_000_000;
     let end = lyrics.lines.partition_point(|it| lyrics.synced && i64::from(it.start_ms) <= now_ms);
     let begun = &lyrics.lines[..end];
@@ -16,7 +16,7 @@ pub(crate) fn current(lyrics: &SongLyrics, position: Flicks) -> Range<usize> {
 }
 
 /// All lines with their times, and a mark at the `current` ones.
-pub(crate) fn page(lyrics: &SongLyrics, current: &Range<usize>) -> String {
+pub fn page(lyrics: &SongLyrics, current: &Range<usize>) -> String {
     let shown = |(at, line): (usize, &LyricLine)| {
         let words = text::clean(&line.text);
         if !lyrics.synced {

@@ -13,10 +13,11 @@ use serde_json::{Value, json};
 use crate::error::Failure;
 use crate::print::text::count;
 use crate::surroundings::Simulated;
+
 pub use capture::Capture;
 
 /// Begins a result which says that something needed no change. The full screen then offers no undo.
-pub(crate) const UNCHANGED: &str = "already ";
+pub const UNCHANGED: &str = "already ";
 
 /// How results are shown.
 #[derive(Clone, Copy, Debug)]
@@ -48,7 +49,8 @@ impl Output {
     }
 
     /// Whether a person reads the results.
-    pub(crate) fn is_text(self) -> bool {
+    #[doc(hidden)]
+    pub fn is_text(self) -> bool {
         !self.json && !self.silent
     }
 
@@ -91,7 +93,8 @@ impl Output {
     }
 
     /// Says that a result is incomplete, also with `--json` and `--quiet`.
-    pub(crate) fn warn(self, text: &str) {
+    #[doc(hidden)]
+    pub fn warn(self, text: &str) {
         Self { json: false, quiet: self.silent, ..self }.remark(text);
     }
 

@@ -11,7 +11,7 @@ use super::text;
 
 /// The texts of a sound, fit for a terminal.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Caption {
+pub struct Caption {
     pub id: EntryId,
     /// For live sound, the stream's title, or else its name.
     pub title: String,
@@ -56,7 +56,7 @@ impl Caption {
 }
 
 /// What messages call a sound. Unlike its caption, this does not change with a stream's title.
-pub(crate) fn name(sound: &Sound) -> Option<String> {
+pub fn name(sound: &Sound) -> Option<String> {
     match sound {
         Sound::Nothing => None,
         Sound::Entry(entry) => Some(text::entry_song(entry)),
@@ -65,7 +65,7 @@ pub(crate) fn name(sound: &Sound) -> Option<String> {
 }
 
 /// Completes "it is".
-pub(crate) fn noun(kind: Kind) -> &'static str {
+pub fn noun(kind: Kind) -> &'static str {
     match kind {
         Kind::Song => "a song",
         Kind::Episode => "an episode",
@@ -75,21 +75,21 @@ pub(crate) fn noun(kind: Kind) -> &'static str {
 }
 
 /// What the queue waits for, if it does.
-pub(crate) fn queue_waits_for(sound: &Sound) -> Option<&'static str> {
+pub fn queue_waits_for(sound: &Sound) -> Option<&'static str> {
     match sound {
         Sound::Nothing | Sound::Entry(_) => None,
         Sound::Live(_) => Some("the live sound"),
     }
 }
 
-pub(crate) fn mark(is_playing: bool) -> &'static str {
+pub fn mark(is_playing: bool) -> &'static str {
     if is_playing { "▶" } else { "⏸" }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::print::live::tests::{empty_room, start_station};
+    use crate::live_room::{empty_room, start_station};
 
     #[test]
     fn a_streams_title_stays_text() {

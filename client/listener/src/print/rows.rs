@@ -14,7 +14,7 @@ const DETAIL_COLUMNS_MAX: usize = 32;
 const ID_COLUMNS_MAX: usize = 25;
 
 /// One line for each row, or the remark `none`.
-pub(crate) fn show(output: Output, rows: &[Row], none: &str) {
+pub fn show(output: Output, rows: &[Row], none: &str) {
     if rows.is_empty() {
         output.remark(none);
     } else if output.is_json() {
@@ -25,23 +25,23 @@ pub(crate) fn show(output: Output, rows: &[Row], none: &str) {
 }
 
 /// A saved station among the results of a search.
-pub(crate) fn of_station(station: Station) -> Row {
+pub fn of_station(station: Station) -> Row {
     let Station { id, name: title, added_unix, .. } = station;
     Row { r#type: "station".to_owned(), id, title, added_unix, ..Row::default() }
 }
 
 /// All fields, as the web API has them.
-pub(crate) fn json(row: &Row) -> Value {
+pub fn json(row: &Row) -> Value {
     serde_json::json!(row)
 }
 
 /// `Artist — Title`, or the title alone.
-pub(crate) fn name(row: &Row) -> String {
+pub fn name(row: &Row) -> String {
     text::song(&row.title, &row.artist)
 }
 
 /// The album of a song, or what a group consists of. A close match says so first.
-pub(crate) fn detail(row: &Row) -> String {
+pub fn detail(row: &Row) -> String {
     match contents(row) {
         contents if row.close => format!("(close match) {contents}").trim_end().to_owned(),
         contents => contents,
@@ -62,7 +62,7 @@ fn contents(row: &Row) -> String {
 }
 
 /// Its length, or why it can't be played.
-pub(crate) fn length(row: &Row) -> String {
+pub fn length(row: &Row) -> String {
     match row.state.as_str() {
         "offline" | "missing" | "restricted" => text::clean(&row.state),
         _ if row.r#type == "episode" && row.length_ms == 0 => String::new(),

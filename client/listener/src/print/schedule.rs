@@ -4,7 +4,7 @@ use jam_proto::wire::v1::MissedTime;
 
 use super::{dates, text};
 
-pub(crate) fn miss(miss: &MissedTime) -> String {
+pub fn miss(miss: &MissedTime) -> String {
     let outcome = if miss.partly { "fired only in part" } else { "did not fire" };
     let due = dates::minute(miss.due_unix);
     text::clean(&format!(

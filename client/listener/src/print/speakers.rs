@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::text;
 
 /// The user's running players, and then the house speakers that are not among them. One that is off is shown only if it is shared.
-pub(crate) fn rows(list: &SpeakerList) -> Vec<Speaker> {
+pub fn rows(list: &SpeakerList) -> Vec<Speaker> {
     let others = list.house.iter().filter(|it| list.speakers.iter().all(|row| row.house != it.id));
     let shown = others.filter(|it| it.is_running || !it.is_own || !it.shared_with.is_empty());
     let shown = shown.map(|it| Speaker {
@@ -24,15 +24,12 @@ pub(crate) fn rows(list: &SpeakerList) -> Vec<Speaker> {
     list.speakers.iter().cloned().chain(shown).collect()
 }
 
-pub(crate) fn in_house<'a>(
-    speaker: &Speaker,
-    house: &'a [HouseSpeaker],
-) -> Option<&'a HouseSpeaker> {
+pub fn in_house<'a>(speaker: &Speaker, house: &'a [HouseSpeaker]) -> Option<&'a HouseSpeaker> {
     house.iter().find(|it| it.id == speaker.house)
 }
 
 /// Its name, its state as seen from a room, and its volume.
-pub(crate) fn cells(speaker: &Speaker, house: &[HouseSpeaker], room: &str) -> [String; 3] {
+pub fn cells(speaker: &Speaker, house: &[HouseSpeaker], room: &str) -> [String; 3] {
     let name = text::clean(&speaker.name);
     let state = match in_house(speaker, house) {
         Some(it) if !it.is_running => return [name, "not running".to_owned(), String::new()],
@@ -48,7 +45,7 @@ pub(crate) fn cells(speaker: &Speaker, house: &[HouseSpeaker], room: &str) -> [S
 }
 
 /// Whose it is or who else may use it, if it is shared.
-pub(crate) fn sharing(speaker: &Speaker, house: &[HouseSpeaker]) -> Option<String> {
+pub fn sharing(speaker: &Speaker, house: &[HouseSpeaker]) -> Option<String> {
     let words = match in_house(speaker, house)? {
         it if !it.is_own => format!("shared by {}", it.owner),
         it if it.shared_with.is_empty() => return None,
@@ -58,7 +55,7 @@ pub(crate) fn sharing(speaker: &Speaker, house: &[HouseSpeaker]) -> Option<Strin
 }
 
 /// The last takeover, unless that person has given the speaker up since.
-pub(crate) fn lasting_takeover(list: &SpeakerList) -> Option<&Takeover> {
+pub fn lasting_takeover(list: &SpeakerList) -> Option<&Takeover> {
     let takeover = list.takeover.as_ref()?;
     let mut named = list.house.iter().filter(|it| it.name == takeover.speaker).peekable();
     let is_withdrawn = named.peek().is_none();
@@ -66,11 +63,11 @@ pub(crate) fn lasting_takeover(list: &SpeakerList) -> Option<&Takeover> {
     lasts.then_some(takeover)
 }
 
-pub(crate) fn takeover(takeover: &Takeover) -> String {
+pub fn takeover(takeover: &Takeover) -> String {
     text::clean(&format!("{} has taken over {}", takeover.by, takeover.speaker))
 }
 
-pub(crate) fn json(speaker: &Speaker, house: &[HouseSpeaker]) -> Value {
+pub fn json(speaker: &Speaker, house: &[HouseSpeaker]) -> Value {
     let Speaker { id, name, device, room, sounds, at_ms, volume, muted, .. } = speaker;
     let mut object = json!({
         "type": "speaker", "id": id, "title": name, "name": name, "device": device, "room": room,
@@ -86,7 +83,7 @@ pub(crate) fn json(speaker: &Speaker, house: &[HouseSpeaker]) -> Value {
 }
 
 /// The first device of each name: a person counts once.
-pub(crate) fn one_each(here: &[Listener]) -> Vec<Listener> {
+pub fn one_each(here: &[Listener]) -> Vec<Listener> {
     let mut seen = BTreeSet::new();
     here.iter().filter(|&listener| seen.insert(listener.user.as_str())).cloned().collect()
 }

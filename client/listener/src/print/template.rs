@@ -13,7 +13,7 @@ pub trait Field: Copy + Debug + Send + Sync + 'static {
 pub struct Template<F>(Vec<Part<F>>);
 
 #[derive(Clone, Debug)]
-enum Part<F> {
+pub enum Part<F> {
     Text(String),
     Field(F),
 }

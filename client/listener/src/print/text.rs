@@ -15,7 +15,7 @@ pub use rules::{
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 /// A path without control characters.
-pub(crate) fn path(path: &std::path::Path) -> String {
+pub fn path(path: &std::path::Path) -> String {
     jam_files::names::display(path.as_os_str())
 }
 
@@ -167,19 +167,19 @@ pub fn pad(text: &str, width: usize) -> String {
     fitted + &" ".repeat(missing)
 }
 
-pub(crate) const MISSED_TIME: &str =
+pub const MISSED_TIME: &str =
     "a scheduled time did not fire, or only in part; `jam schedule` says why";
 
-pub(crate) const EVENING_OVER: &str = "the last song is over; `jam recap` shows the evening";
+pub const EVENING_OVER: &str = "the last song is over; `jam recap` shows the evening";
 
 /// Why a room is silent after its last song.
-pub(crate) fn evening_over(order: Option<&OrderPage>) -> Option<String> {
+pub fn evening_over(order: Option<&OrderPage>) -> Option<String> {
     let is_over = order.is_some_and(|it| it.requests_closed && it.current.is_none());
     is_over.then(|| EVENING_OVER.to_owned())
 }
 
 /// Why a room that is not paused has no song, if its play order tells.
-pub(crate) fn ran_out(order: Option<&OrderPage>, playing: bool) -> Option<String> {
+pub fn ran_out(order: Option<&OrderPage>, playing: bool) -> Option<String> {
     let list = order.filter(|it| playing && it.current.is_none() && it.from_list == 0);
     let is_offline = list.and_then(|it| it.list.as_ref()).is_some_and(|it| it.unavailable > 0);
     let offline = "the list's other songs are offline; they play when their folder is back";
@@ -221,11 +221,11 @@ pub fn queue(
 }
 
 /// As [`queue`], for entries that are over, each with its `origin`.
-pub(crate) fn history(entries: &[Entry], origin: impl Fn(&Entry) -> String) -> String {
+pub fn history(entries: &[Entry], origin: impl Fn(&Entry) -> String) -> String {
     entry_table(entries, None, false, origin, |_| String::new())
 }
 
-pub(crate) fn added_by(name: &str) -> String {
+pub fn added_by(name: &str) -> String {
     format!("added by {}", clean(name))
 }
 

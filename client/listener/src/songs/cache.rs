@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use jam_audio::{SampleSource, SongSource};
 use jam_proto::event;
 use jam_proto::ids::TrackId;
 use jam_proto::quality::Quality;
@@ -25,7 +26,6 @@ use super::plan::{FetchJob, TrackState, WantedTrack, before_awaited_rendition, p
 use super::quality::{BitrateSelector, QualityLimit};
 use super::track_source::{SegmentReader, TrackSource};
 use super::window::Window;
-use crate::audio::{SampleSource, SongSource};
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::Reporter;
 

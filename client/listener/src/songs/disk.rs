@@ -26,7 +26,7 @@ const MEMORY_BYTES_BESIDE_NODE: u64 = 48 << 20;
 
 /// How much a player may cache.
 #[derive(Clone, Copy)]
-pub(crate) struct CacheLimit {
+pub struct CacheLimit {
     /// `--cache-mb`, if it was given.
     pub mb: Option<u64>,
     /// It is a player of `jam host`.
@@ -68,11 +68,8 @@ impl DiskCache {
 
     /// Opens the cache of a player. By default, it takes at most a twentieth of the free space, and none
     /// beside a node, which has the same songs on the same disk. Blocks.
-    pub(crate) fn for_player(
-        world: &World,
-        folder: PathBuf,
-        limit: CacheLimit,
-    ) -> io::Result<Self> {
+    #[doc(hidden)]
+    pub fn for_player(world: &World, folder: PathBuf, limit: CacheLimit) -> io::Result<Self> {
         let bytes_max = limit.mb.unwrap_or(CACHE_MB_DEFAULT).saturating_mul(1 << 20);
         if limit.mb.is_some() {
             return Self::open(world, folder, bytes_max);

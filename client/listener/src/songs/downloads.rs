@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::{AbortHandle, Aborted, BoxFuture, abortable};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
+use jam_audio::SongSource;
 use jam_proto::ids::TrackId;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -16,7 +17,6 @@ use super::local::LocalSongs;
 use super::plan::{FetchJob, WantedTrack};
 use super::retry_queue::RetryQueue;
 use super::throughput::ThroughputMeter;
-use crate::audio::SongSource;
 use crate::net::news::News;
 
 /// Downloads that run at the same time: enough that a long line has no pauses.

@@ -17,7 +17,7 @@ use crate::net::connection::ClusterConnection;
 use crate::print::text;
 
 /// A lyrics file.
-pub(crate) struct Sidecar {
+pub struct Sidecar {
     /// As it is shown.
     path: String,
     /// The text to send, or why there is none.
@@ -26,7 +26,7 @@ pub(crate) struct Sidecar {
 
 impl Sidecar {
     /// Blocks.
-    pub fn beside(song: &Path, track: Option<&cue::Track>) -> Option<Self> {
+    pub(crate) fn beside(song: &Path, track: Option<&cue::Track>) -> Option<Self> {
         let path = sidecars_among(song, &names_in(song.parent()?))
             .into_iter()
             .find(|path| path.is_file())?;

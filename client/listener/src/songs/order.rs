@@ -4,7 +4,6 @@
 //! their paths, and within an album by disc, track number and file name. What is no song is left out with a note; whether a
 //! song is fit to be played is for the node to say.
 
-use jam_proto::error_code::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
@@ -14,6 +13,7 @@ use jam_files::convert::{Convertible, Ffmpeg};
 use jam_files::layout::Implied;
 use jam_files::{cue, names};
 use jam_media::{Details, Limits, Tags};
+use jam_proto::error_code::ErrorCode;
 
 use super::playlist::{self, Listed};
 use super::sheets;

@@ -15,7 +15,7 @@ use crate::error::Failure;
 use crate::print::text;
 
 /// Where nodes serve a song's original over plain HTTP.
-pub(crate) const AUDIO: &str = "/audio/";
+pub const AUDIO: &str = "/audio/";
 
 /// A song of a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,11 +79,7 @@ pub fn title_without(artist: &str, listed: &str) -> String {
 }
 
 /// The title that a list gives a song, unless it only repeats the song's tags or file name.
-pub(crate) fn new_title(
-    listed: &str,
-    path: &Path,
-    [title, artist, album]: [&str; 3],
-) -> Option<String> {
+pub fn new_title(listed: &str, path: &Path, [title, artist, album]: [&str; 3]) -> Option<String> {
     let folded = fold(listed.as_ref());
     if [path.file_name(), path.file_stem()].into_iter().flatten().any(|name| fold(name) == folded) {
         return None;
@@ -122,7 +118,7 @@ pub fn write(entries: &[Entry], node: &Address) -> String {
 }
 
 /// The two lines of one song.
-pub(crate) fn record(title: &str, artist: &str, secs: f64, url: &str) -> String {
+pub fn record(title: &str, artist: &str, secs: f64, url: &str) -> String {
     let (title, artist) = (text::clean(title), text::clean(artist));
     let name = if artist.is_empty() { title } else { format!("{artist} - {title}") };
     format!("#EXTINF:{},{name}\n{url}", secs.round())

@@ -30,17 +30,17 @@ const OFFERED_BYTES_MAX: u64 = 4 << 20;
 const COVER_SIDES: [u32; 3] = [1000, 600, 300];
 
 /// A song that is ready to be uploaded.
-pub(crate) struct Prepared {
+pub struct Prepared {
     /// The bytes to send: the original, or a temporary file.
-    pub path: PathBuf,
+    pub(crate) path: PathBuf,
     /// The original's file name.
-    pub name: String,
+    pub(crate) name: String,
     pub id: TrackId,
     pub file: Steady,
     /// Its tags, with the title that a node would give it; or why the node will probably refuse it.
     pub details: Result<Details, Refusal>,
     /// A picture, if the bytes to send have none.
-    pub cover: Option<Bytes>,
+    pub(crate) cover: Option<Bytes>,
     pub lyrics: Option<Sidecar>,
     /// The user must become its uploader, also if they may hear it already.
     pub as_own: bool,
@@ -49,7 +49,7 @@ pub(crate) struct Prepared {
 
 /// Prepares one song after another, and keeps what the next one of the album needs again.
 #[derive(Default)]
-pub(crate) struct Preparer {
+pub struct Preparer {
     converted: Option<(PathBuf, Arc<NamedTempFile>)>,
     /// By the folder or disc image that it came from.
     cover: Option<(PathBuf, Option<Bytes>)>,
@@ -245,6 +245,6 @@ fn unreadable(path: &Path, error: std::io::Error) -> Failure {
 }
 
 /// A refusal on this machine, with the code that a node would give it.
-pub(crate) fn unsupported(refusal: Refusal) -> Failure {
+pub fn unsupported(refusal: Refusal) -> Failure {
     Failure::refused(ErrorCode::UnsupportedSong, explain(&refusal))
 }

@@ -25,7 +25,8 @@ pub enum QualityLimit {
 
 impl QualityLimit {
     /// The best one that it allows.
-    pub(crate) fn best(self) -> Quality {
+    #[doc(hidden)]
+    pub fn best(self) -> Quality {
         let kbps = match self {
             Self::Low => 24,
             Self::Normal => 96,

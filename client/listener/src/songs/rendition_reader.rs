@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use jam_audio::{CHANNELS, Input, Resampler};
 use jam_media::SegmentDecoder;
 
 use super::local::LocalRendition;
 use super::track_source::SegmentReader;
-use crate::audio::{CHANNELS, Input, Resampler};
 
 /// What reads segments.
 pub(super) struct RenditionReader {

@@ -21,7 +21,7 @@ pub struct Steady {
 
 impl Steady {
     /// Looks at a file.
-    pub fn of(path: &Path) -> Result<Self, Failure> {
+    pub(crate) fn of(path: &Path) -> Result<Self, Failure> {
         let unreadable = |error| Failure::local(format!("can't read {}", text::path(path)), error);
         let meta = std::fs::metadata(path).map_err(unreadable)?;
         Ok(Self { size: meta.len(), modified: meta.modified().ok() })
@@ -33,13 +33,13 @@ impl Steady {
     }
 
     /// Refuses a file that is not as it was: somebody records it, downloads it or changes its tags.
-    pub fn check(self, path: &Path) -> Result<(), Failure> {
+    pub(crate) fn check(self, path: &Path) -> Result<(), Failure> {
         if Self::of(path)? == self { Ok(()) } else { Err(changed(path)) }
     }
 }
 
 /// Refuses a file that a program is writing, even if that has stalled. Only Linux shows such programs.
-pub(crate) fn expect_complete(path: &Path) -> Result<(), Failure> {
+pub fn expect_complete(path: &Path) -> Result<(), Failure> {
     // Reading the file gives better advice on what is missing.
     let Ok(steady) = Steady::of(path) else { return Ok(()) };
     let age = steady.modified.and_then(|time| time.elapsed().ok());
@@ -57,7 +57,7 @@ pub(crate) fn expect_complete(path: &Path) -> Result<(), Failure> {
 }
 
 /// It is another file by now.
-pub fn changed(path: &Path) -> Failure {
+pub(crate) fn changed(path: &Path) -> Failure {
     let message =
         format!("{} changed while it was read; add it once it is complete", text::path(path));
     Failure::refused(ErrorCode::Changed, message)

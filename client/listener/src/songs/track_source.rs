@@ -4,15 +4,15 @@
 //! another it goes within a segment's last moments, in a short cross-fade of two decoders: the qualities are the same
 //! sound on the same time line, so nothing is to be heard but, maybe, the difference.
 
-use jam_proto::quality::Quality;
 use std::sync::Arc;
 
+use jam_audio::{CHANNELS, SampleSource, cross_fade};
+use jam_proto::quality::Quality;
 use tokio::sync::Notify;
 
 use super::disk::DiskCache;
 use super::local::{LocalRendition, LocalSong};
 use super::rendition_reader::RenditionReader;
-use crate::audio::{CHANNELS, SampleSource, cross_fade};
 
 /// A song that is being read.
 pub struct TrackSource {

@@ -36,7 +36,7 @@ const CHECK_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How far an upload is.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Stage {
+pub enum Stage {
     /// The cluster has so many bytes, or they are on their way.
     Sent(u64),
     /// All were sent, and the node has done this percentage of its work.
@@ -98,7 +98,7 @@ async fn have_as(
 /// Brings one file to the cluster, which must stay as it was before it was hashed. Gives up when for `patience` no byte got through;
 /// what has arrived by then is not sent again by the next run. `progress` hears how far it is. If a node's
 /// disk is full, `cluster` switches to another node.
-pub(crate) async fn upload(
+pub async fn upload(
     cluster: &mut ClusterConnection,
     song: &Prepared,
     patience: Duration,

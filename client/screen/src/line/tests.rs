@@ -1,10 +1,11 @@
-use super::*;
-use crate::audio::{ClockStanding, ClockView};
 use std::sync::Arc;
 
+use jam_audio::{ClockStanding, ClockView};
 use jam_proto::event::{Entry, Event, EventKind, Song};
 use jam_proto::ids::{EntryId, Revision, RoomCode, TrackId};
 use jam_proto::sync::SharedMap;
+
+use super::*;
 
 fn event(revision: u64, kind: EventKind) -> Event {
     let stamp = SharedTime(Flicks::from_secs(10 + revision as i64).0);
@@ -94,7 +95,7 @@ fn two_songs() -> Room {
 #[test]
 fn live_sound_takes_the_place_of_the_song() {
     let mut room = two_songs();
-    crate::print::live::tests::start_station(&mut room);
+    crate::live_room::start_station(&mut room);
     let shown = lines(Some(&room), 20, &playing(), 80);
     assert_eq!(shown[0], "▶ Radio One  live, started by bob");
     assert_eq!(shown[1], "  after the live sound: The Band — First");

@@ -1,5 +1,6 @@
 //! The events of a room, in words and for programs.
 
+use jam_listener::print::{live, text};
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::EntryId;
 use jam_proto::live::Hold;
@@ -8,13 +9,11 @@ use jam_proto::rules::MemberChange;
 use jam_proto::time::Flicks;
 use serde_json::{Value, json};
 
-use crate::print::{live, text};
-
 /// A room that is set back by more has been through an outage.
 const OUTAGE_MIN: Flicks = Flicks::from_secs(3);
 
 /// An event in words.
-pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
+pub fn event_text(event: &Event, room: Option<&Room>) -> String {
     let who = if event.by.is_empty() { "the cluster".to_owned() } else { text::clean(&event.by) };
     let song = |id: &EntryId| {
         if let Some(live) = room.and_then(Room::live).filter(|live| live.stream == *id) {
@@ -77,7 +76,7 @@ pub(crate) fn event_text(event: &Event, room: Option<&Room>) -> String {
 }
 
 /// An event for programs.
-pub(crate) fn event_json(event: &Event) -> Value {
+pub fn event_json(event: &Event) -> Value {
     let (what, entry) = match &event.kind {
         EventKind::Created { .. } => ("created", None),
         EventKind::Enqueued { entry, .. } => ("enqueued", Some(entry.id)),

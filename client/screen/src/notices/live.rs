@@ -1,12 +1,12 @@
 //! What live sound tells without an event: its titles, its sender's problems, and who cannot hear it.
 
+use jam_listener::print::live::{LiveDetails, outdated, upgrade_advice};
+use jam_listener::print::text;
 use jam_proto::room::Room;
 use jam_proto::wire::v1 as wire;
 use serde_json::json;
 
 use super::Notices;
-use crate::print::live::{LiveDetails, outdated, upgrade_advice};
-use crate::print::text;
 
 impl Notices {
     /// The lines for what has changed.
@@ -48,10 +48,11 @@ impl Notices {
 
 #[cfg(test)]
 mod tests {
+    use jam_audio::{PlayerState, PlayerStatus};
+    use jam_listener::net::news::News;
+
     use super::*;
-    use crate::audio::{PlayerState, PlayerStatus};
-    use crate::net::news::News;
-    use crate::print::live::tests::{STREAM, empty_room, start_station};
+    use crate::live_room::{STREAM, empty_room, start_station};
 
     #[test]
     fn each_title_and_problem_is_told_once() {

@@ -1,14 +1,14 @@
 //! What changed at the player since the last look: songs begin and end without any message.
 
+use jam_audio::{PlayerState, PlayerStatus};
+use jam_listener::print::live::WAITING;
+use jam_listener::print::playing::name;
+use jam_listener::print::text;
 use jam_proto::playing::Sound;
 use jam_proto::room::Room;
 use serde_json::json;
 
 use super::Notices;
-use crate::audio::{PlayerState, PlayerStatus};
-use crate::print::live::WAITING;
-use crate::print::playing::name;
-use crate::print::text;
 
 /// Looks (a few a second) between two lines about underruns.
 const QUIET_LOOKS: u32 = 25;

@@ -1,8 +1,9 @@
-use super::*;
-use crate::audio::{PlayerStatus, Silence};
+use jam_audio::{PlayerStatus, Silence};
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::Revision;
 use jam_proto::time::SharedTime;
+
+use super::*;
 
 fn skipped(by: &str) -> News {
     happened(by, EventKind::Skipped { entry: EntryId(7) })

@@ -2,29 +2,29 @@
 
 use std::time::Duration;
 
+use jam_audio::PlayerState;
+use jam_listener::error::Failure;
+use jam_listener::listener::ListenerSnapshot;
+use jam_listener::options::SeekTo;
+use jam_listener::options::player_args::PlayerArgs;
+use jam_listener::print::output::{Output, error_json};
 use jam_proto::command::Command;
 use jam_proto::room::Sounding;
 use jam_proto::time::Flicks;
 use tokio::time::sleep;
 
 use super::OfflinePlayer;
-use crate::audio::PlayerState;
-use crate::error::Failure;
-use crate::join::keys::{self, Key, RoomKey};
-use crate::join::line::LineView;
-use crate::join::notices::Notices;
-use crate::join::screen::{self, Screen};
-use crate::join::sync::Sync;
-use crate::join::volume::Volume;
-use crate::listener::ListenerSnapshot;
-use crate::options::SeekTo;
-use crate::options::player_args::PlayerArgs;
-use crate::print::output::{Output, error_json};
+use crate::keys::{self, Key, RoomKey};
+use crate::line::LineView;
+use crate::notices::Notices;
+use crate::screen::{self, Screen};
+use crate::sync::Sync;
+use crate::volume::Volume;
 
 const TICK: Duration = Duration::from_millis(200);
 
 /// Returns when the user quits or the queue ends. Cancel safe.
-pub(in crate::join) async fn run(
+pub(crate) async fn run(
     offline: &mut OfflinePlayer,
     args: &PlayerArgs,
     output: Output,

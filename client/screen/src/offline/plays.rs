@@ -3,14 +3,13 @@
 use std::fs::File;
 use std::time::Duration;
 
+use jam_audio::{PlayerState, PlayerStatus};
+use jam_listener::error::Failure;
+use jam_listener::offline::ledger::{Heard, Ledger, now_unix};
+use jam_listener::offline::store::Store;
 use jam_proto::ids::EntryId;
 use jam_proto::wire::v1::ReportedPlay;
 use tokio::time::Instant;
-
-use crate::audio::{PlayerState, PlayerStatus};
-use crate::error::Failure;
-use crate::offline::ledger::{Heard, Ledger, now_unix};
-use crate::offline::store::Store;
 
 /// Divides the time after which a play counts, so a play is saved as soon as it counts.
 const SAVE_EVERY_MS: u32 = 10_000;

@@ -7,17 +7,17 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use jam_listener::print::{schedule, text};
 use jam_proto::event::{Event, EventKind};
 use jam_proto::playing::Kind;
 
 use super::OrderWindow;
-use crate::print::{schedule, text};
 
 /// The longest that a slow node delays a notice.
 const WAIT_NS_MAX: i64 = 3_000_000_000;
 
 #[derive(Default)]
-pub(in crate::join) struct OrderNotices {
+pub(crate) struct OrderNotices {
     /// The order is being read for the first time. Until then, a refill of the list would look like a request.
     pub awaits_order: bool,
     /// Each with its text, and the raw time at which it came.
@@ -98,7 +98,7 @@ impl OrderNotices {
 }
 
 /// Announces a list or a radio. `replaced` may be empty.
-pub(in crate::join) fn playing_from(title: &str, replaced: &str) -> String {
+pub(crate) fn playing_from(title: &str, replaced: &str) -> String {
     text::clean(&match replaced.is_empty() || replaced == title {
         true => format!("playing from {title}"),
         false => format!("playing from {title} instead of {replaced}"),

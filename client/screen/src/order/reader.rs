@@ -5,15 +5,15 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_listener::listener::ListenerSnapshot;
+use jam_listener::net::connection::NodeClient;
+use jam_listener::net::connection::nodes::NodeDirectory;
 use jam_proto::wire::v1::order_client::OrderClient;
 use jam_proto::wire::v1::{OrderPage, ShowOrderRequest};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::OrderWindow;
-use crate::listener::ListenerSnapshot;
-use crate::net::connection::NodeClient;
-use crate::net::connection::nodes::NodeDirectory;
 
 /// Rows that are read from the start, and on each side of the visible ones.
 const MARGIN_ROWS: usize = 40;
@@ -36,7 +36,7 @@ struct Need {
     visible: Range<usize>,
 }
 
-pub(in crate::join) struct OrderReader {
+pub(crate) struct OrderReader {
     /// `None`: no node serves the order at the moment.
     pub window: Option<Arc<OrderWindow>>,
     /// The first read has not ended yet.

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use jam_listener::print::text;
 use jam_proto::wire::v1::{OrderPage, RemovedRequest};
 
-use crate::print::text;
-
 #[derive(Default)]
-pub(in crate::join) struct Removals {
+pub(crate) struct Removals {
     /// The rows of the last page. `None` before the first one, whose removals are from before this run.
     known: Option<BTreeSet<String>>,
 }

@@ -17,7 +17,7 @@ const PUSH_TITLE: &str = "\x1b[22;0t";
 const POP_TITLE: &str = "\x1b[23;0t";
 
 /// All that the terminal shows at one moment.
-pub(in crate::join) struct Frame {
+pub(crate) struct Frame {
     pub cells: Buffer,
     /// Where text is typed, if it is.
     pub cursor: Option<Position>,

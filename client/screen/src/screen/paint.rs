@@ -6,8 +6,7 @@
 use std::io::{self, Write};
 
 use crossterm::{cursor, queue, style, terminal};
-
-use crate::print::colour;
+use jam_listener::print::colour;
 
 /// What there is to draw.
 pub(super) enum Paint {

@@ -3,6 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_listener::net::connection::NodeClient;
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::print::{rows, text};
 use jam_proto::playlists::LIKES;
 use jam_proto::wire::v1::playlists_client::PlaylistsClient;
 use jam_proto::wire::v1::plays_client::PlaysClient;
@@ -12,9 +15,6 @@ use tokio::time::{sleep, timeout};
 use tonic::{Code, Status};
 
 use super::podcasts;
-use crate::net::connection::NodeClient;
-use crate::net::connection::nodes::NodeDirectory;
-use crate::print::{rows, text};
 
 const DAY_SECS: i64 = 86_400;
 /// Songs, artists and genres together fit on one page.

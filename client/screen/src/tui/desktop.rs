@@ -11,12 +11,12 @@ use std::path::PathBuf;
 
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
+use jam_listener::options::SeekTo;
+use jam_listener::print::playing::Caption;
 use jam_proto::time::Flicks;
 use tokio::sync::{mpsc, watch};
 
 use super::action::Control;
-use crate::options::SeekTo;
-use crate::print::playing::Caption;
 
 /// Requests that wait. More are dropped.
 const WAITING_MAX: usize = 16;

@@ -3,12 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use jam_listener::net::connection::nodes::NodeDirectory;
 use jam_media::{COVER_BYTES_MAX, square_pixels};
 use jam_proto::ids::TrackId;
 use jam_proto::wire::v1 as wire;
 use tokio::time::{sleep, timeout};
-
-use crate::net::connection::nodes::NodeDirectory;
 
 /// Pixels of a cover's side: twice what the largest cover on the screen has.
 pub(super) const COVER_SIDE: usize = 80;

@@ -14,13 +14,14 @@ mod queue;
 mod speakers;
 mod table;
 
+use jam_listener::print::text;
 use jam_proto::playing::Ability;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Position, Rect};
 
 use super::action::{Action, View};
 use super::model::{Model, Target};
-use crate::print::text;
+
 use canvas::{Canvas, columns, take_left, take_top};
 
 /// A window of this size has space between its parts.

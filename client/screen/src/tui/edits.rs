@@ -8,6 +8,7 @@ mod commands;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use jam_listener::print::text;
 use jam_proto::author::Author;
 use jam_proto::command::{Command, Rejection};
 use jam_proto::event::{Event, EventKind, Song};
@@ -19,7 +20,6 @@ use jam_proto::wire::v1::SubmitReply;
 
 use self::commands::{named, replaces, why_not};
 use super::rights;
-use crate::print::text;
 
 /// Each event has all pending edits folded in anew, and each edit takes a round trip.
 pub(super) const PENDING_MAX: usize = 200;

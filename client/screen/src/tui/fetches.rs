@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use jam_link::Address;
+use jam_listener::net::connection::NodeClient;
+use jam_listener::net::connection::nodes::NodeDirectory;
 use jam_proto::ids::TrackId;
 use jam_proto::room::Room;
 use jam_proto::wire::v1 as wire;
@@ -20,8 +22,6 @@ use super::health::Node;
 use super::library::Item;
 use super::lyrics;
 use super::shelf::{PageRequest, Shelf, ShelfPage, ShelfReader};
-use crate::net::connection::NodeClient;
-use crate::net::connection::nodes::NodeDirectory;
 
 /// The library has the songs of so many other rooms. Each is asked for as a whole.
 const ROOMS_MAX: usize = 50;

@@ -3,10 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use jam_audio::PlayerState;
+use jam_listener::listener::ListenerSnapshot;
 use jam_proto::wire::v1 as wire;
-
-use crate::audio::PlayerState;
-use crate::listener::ListenerSnapshot;
 
 /// How far back the plot goes.
 pub(super) const PLOTTED_NS: i64 = 120_000_000_000;

@@ -4,15 +4,15 @@
 
 use std::sync::{Arc, Weak};
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::output::Capture;
 use jam_proto::ids::RoomCode;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::error::Failure;
-use crate::join::{Job, JobKind};
-use crate::options::Options;
-use crate::print::output::Capture;
+use crate::commands::{Job, JobKind};
 
 /// The commands that run. They are called off when this is dropped.
 pub(super) struct Jobs {

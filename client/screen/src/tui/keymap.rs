@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use jam_listener::options::Keys;
 
 use super::action::{Action, bindings};
-use crate::options::Keys;
 
 /// Ends `jam` whatever is bound, also while text is typed.
 pub(super) const INTERRUPT: &str = "ctrl-c";
@@ -99,11 +99,11 @@ fn check_name(key: &str) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use expect_test::expect_file;
+    use jam_listener::options::ScreenTables;
 
     use super::super::action::{Control, GROUPS};
     use super::*;
-    use crate::join::keys::HELP;
-    use crate::options::ScreenTables;
+    use crate::keys::HELP;
 
     fn keymap(keys: &str) -> Result<Keymap, String> {
         Keymap::new(&toml::from_str::<ScreenTables>(&format!("[keys]\n{keys}")).expect("TOML").keys)

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
+use jam_listener::print::{rows, text};
 use jam_proto::event::Song;
 use jam_proto::wire::v1::Row;
 use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
@@ -17,7 +18,6 @@ use nucleo_matcher::{Matcher, Utf32Str};
 use super::action::Motion;
 use super::cursor::Cursor;
 use super::shelf::Shelf;
-use crate::print::{rows, text};
 
 /// The sources, and which of them is shown.
 pub(super) struct Library {

@@ -3,6 +3,8 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::print::lyrics::current;
 use jam_proto::ids::TrackId;
 use jam_proto::library::Selection;
 use jam_proto::room::Sounding;
@@ -12,8 +14,6 @@ use tokio::time::{sleep, timeout};
 
 use super::action::Motion;
 use super::cursor::moved;
-use crate::net::connection::nodes::NodeDirectory;
-use crate::print::lyrics::current;
 
 /// Synchronised lyrics return to the current line this long after the last scroll.
 const FOLLOW_AFTER_NS: i64 = 5_000_000_000;

@@ -17,6 +17,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_listener::listener::ListenerSnapshot;
+use jam_listener::net::news::{News, Unheard};
+use jam_listener::print::live::LiveDetails;
+use jam_listener::print::playing::{Caption, mark};
+use jam_listener::print::text;
 use jam_proto::author::Author;
 use jam_proto::event::{Event, EventKind};
 use jam_proto::ids::EntryId;
@@ -44,16 +49,11 @@ use super::people::{self, Person};
 use super::queue::QueueList;
 use super::speakers::Speakers;
 use super::theme::Theme;
-use crate::join::notices::event_text;
-use crate::join::order::{OrderNotices, origin};
-use crate::join::sync::Sync;
-use crate::join::volume::Volume;
-use crate::join::{CommandLine, Job};
-use crate::listener::ListenerSnapshot;
-use crate::net::news::{News, Unheard};
-use crate::print::live::LiveDetails;
-use crate::print::playing::{Caption, mark};
-use crate::print::text;
+use crate::commands::{CommandLine, Job};
+use crate::notices::event_text;
+use crate::order::{OrderNotices, origin};
+use crate::sync::Sync;
+use crate::volume::Volume;
 
 /// What the model wants done.
 #[derive(Debug)]

@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::net::news::News;
+use jam_listener::options::player_args::PlayerArgs;
+use jam_listener::print::output::Output;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::event::EventKind;
 use jam_proto::wire::v1::SubmitReply;
@@ -13,19 +17,16 @@ use super::jobs::{Ended, Purpose};
 use super::library::Item;
 use super::model::{Effect, Model};
 use super::{BUSY_PAUSE, Settings, draw, wanted};
-use crate::error::Failure;
-use crate::join::offline::OfflinePlayer;
-use crate::join::screen::{self, Frame, Screen};
-use crate::join::volume::Volume;
-use crate::join::{CommandLine, keys};
-use crate::net::news::News;
-use crate::options::player_args::PlayerArgs;
-use crate::print::output::Output;
+use crate::commands::CommandLine;
+use crate::keys;
+use crate::offline::OfflinePlayer;
+use crate::screen::{self, Frame, Screen};
+use crate::volume::Volume;
 
 const TICK: Duration = Duration::from_millis(250);
 
 /// Returns when the user quits. Cancel safe.
-pub(in crate::join) async fn run(
+pub(crate) async fn run(
     offline: &mut OfflinePlayer,
     args: &PlayerArgs,
     line: CommandLine,

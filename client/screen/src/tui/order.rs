@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use jam_listener::print::rows;
 use jam_proto::wire::v1::OrderRow;
 
 use super::action::Motion;
 use super::cursor::Cursor;
 use super::queue::matcher;
-use crate::join::order::OrderWindow;
-use crate::print::rows;
+use crate::order::OrderWindow;
 
 /// A search reads all requests, and so many of the songs after them.
 const SEARCHED_MAX: usize = 1_000;

@@ -1,13 +1,12 @@
 //! Podcasts and audiobooks in the Library view, and the chapters for the Now view.
 
+use jam_listener::net::connection::NodeClient;
+use jam_listener::print::episodes;
 use jam_proto::ids::TrackId;
 use jam_proto::library::Selection;
 use jam_proto::wire::v1::podcasts_client::PodcastsClient;
 use jam_proto::wire::v1::{Chapter, Episode, ListEpisodesRequest, PodcastShow, Row};
 use tonic::Status;
-
-use crate::net::connection::NodeClient;
-use crate::print::episodes;
 
 /// The type of a show's row.
 pub(super) const SHOW: &str = "podcast";

@@ -1,12 +1,12 @@
 //! Recommendations in the Library view: the user's mixes, and what is similar to a row.
 
+use jam_listener::net::connection::NodeClient;
+use jam_listener::print::text;
 use jam_proto::wire::v1::radio_client::RadioClient;
 use jam_proto::wire::v1::{Mix, MixesRequest, Row, SimilarRequest};
 use tonic::Status;
 
 use super::collection::Line;
-use crate::net::connection::NodeClient;
-use crate::print::text;
 
 /// The type of the row that stands for a mix.
 pub(super) const MIX: &str = "mix";

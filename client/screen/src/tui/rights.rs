@@ -1,5 +1,6 @@
 //! What the user may do in the room, by the function that the nodes judge with.
 
+use jam_listener::print::text;
 use jam_proto::author::Author;
 use jam_proto::command::Command;
 use jam_proto::denial::Denial;
@@ -7,8 +8,6 @@ use jam_proto::ids::{EntryId, TrackId};
 use jam_proto::room::{Room, may};
 use jam_proto::rules::Role;
 use jam_proto::time::{Flicks, SharedTime};
-
-use crate::print::text;
 
 /// No entry has this id, so a command with it is judged as one about another person's song.
 pub(super) const ANOTHERS: EntryId = EntryId(0);

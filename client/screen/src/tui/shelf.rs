@@ -3,6 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_listener::error::call_error::CallError;
+use jam_listener::net::connection::NodeClient;
+use jam_listener::net::connection::nodes::NodeDirectory;
+use jam_listener::print::rows;
 use jam_proto::library::{Group, GroupKind};
 use jam_proto::wire::v1::catalog_client::CatalogClient;
 use jam_proto::wire::v1::stations_client::StationsClient;
@@ -13,10 +17,6 @@ use tonic::Status;
 
 use super::collection::{Collection, Line, Query};
 use super::recommended::{MIX, Recommended};
-use crate::error::call_error::CallError;
-use crate::net::connection::NodeClient;
-use crate::net::connection::nodes::NodeDirectory;
-use crate::print::rows;
 
 /// More than a screen shows.
 pub(super) const PAGE_ROWS: usize = 100;

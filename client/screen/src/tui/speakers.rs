@@ -1,13 +1,13 @@
 //! The speaker picker: the user's running players, and what each key asks of the selected one.
 
+use jam_listener::listener::speaker::Speaker;
+use jam_listener::print::{speakers, text};
 use jam_proto::wire::v1 as wire;
 
 use super::action::Action;
 use super::cursor::Cursor;
-use crate::join::device::Device;
-use crate::join::volume::Volume;
-use crate::listener::speaker::Speaker;
-use crate::print::{speakers, text};
+use crate::device::Device;
+use crate::volume::Volume;
 
 /// The speakers as the screen shows them. There are none without an account.
 #[derive(Default)]

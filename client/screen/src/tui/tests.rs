@@ -1,5 +1,6 @@
 //! The model and its drawing, without a terminal or a node. A [`Scene`] plays the cluster.
 
+mod command_line;
 mod edits;
 mod habits;
 mod live;
@@ -11,6 +12,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crossterm::event::{Event as Input, KeyCode};
+use jam_audio::{ClockStanding, ClockView, PlayerState, PlayerStatus};
+use jam_listener::listener::ListenerSnapshot;
+use jam_listener::listener::follow::Followed;
+use jam_listener::net::news::News;
 use jam_proto::command::Command;
 use jam_proto::event::{Event, EventKind, Song};
 use jam_proto::ids::{Revision, RoomCode, TrackId};
@@ -24,16 +29,12 @@ use jam_proto::wire::v1::SubmitReply;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
+use self::command_line::COMMAND_LINE;
 use super::draw::draw;
 use super::keymap::Keymap;
 use super::model::Model;
 use super::theme::{Depth, Theme};
-use crate::audio::{ClockStanding, ClockView, PlayerState, PlayerStatus};
-use crate::command_line::screen::COMMANDS;
-use crate::join::volume::Volume;
-use crate::listener::ListenerSnapshot;
-use crate::listener::follow::Followed;
-use crate::net::news::News;
+use crate::volume::Volume;
 
 /// Ann's screen, and the room as the cluster has it. Bob owns the room.
 struct Scene {
@@ -56,7 +57,7 @@ impl Scene {
         let theme = Theme::named("calm", &BTreeMap::new(), Depth::Sixteen).expect("built in");
         let (volume, look) = (Volume::new(80), look(&room, 0));
         let model =
-            Model::new("ann".into(), keymap, theme, volume, "/music".into(), look, COMMANDS.line);
+            Model::new("ann".into(), keymap, theme, volume, "/music".into(), look, COMMAND_LINE);
         let mut scene = Self { model, room, now_ns: 0, songs: BTreeMap::new() };
         for title in titles {
             let song = song(title);

@@ -104,8 +104,9 @@ impl Theme {
 
 #[cfg(test)]
 mod tests {
+    use jam_listener::options::ScreenTables;
+
     use super::*;
-    use crate::options::ScreenTables;
 
     fn theme(name: &str, colours: &str, depth: Depth) -> Result<Theme, String> {
         let tables: ScreenTables =

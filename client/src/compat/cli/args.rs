@@ -5,15 +5,13 @@ use std::time::Duration;
 
 use clap::Args;
 use jam_cli::time_span;
-
-use crate::commands::playback::repeat::Repeated;
-use crate::common::look::LookArgs;
-use crate::options::RoomArg;
-use crate::options::complete;
-use crate::options::player_args::trim;
-use crate::print::fields::EntryField;
-use crate::print::template::Template;
-use crate::songs::quality::QualityLimit;
+use jam_commands::common::look::LookArgs;
+use jam_commands::playback::repeat::Repeated;
+use jam_listener::options::player_args::trim;
+use jam_listener::options::{RoomArg, complete};
+use jam_listener::print::fields::EntryField;
+use jam_listener::print::template::Template;
+use jam_listener::songs::quality::QualityLimit;
 
 /// `jam add`
 #[derive(Args, Debug, Clone)]

@@ -3,12 +3,11 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use jam_hosting::cluster::args::{LevelVerb, new_node, song};
+use jam_hosting::cluster::backup::args::BackupPlace;
+use jam_hosting::cluster::certs::args::CertsArgs;
 use jam_link::Address;
 use jam_proto::ids::TrackId;
-
-use crate::commands::cluster::args::{LevelVerb, new_node, song};
-use crate::commands::cluster::backup::args::BackupPlace;
-use crate::commands::cluster::certs::args::CertsArgs;
 
 /// `jam cluster`
 #[derive(Subcommand, Debug, Clone)]

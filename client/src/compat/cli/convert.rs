@@ -1,22 +1,23 @@
 //! Converts the released commands into those that `jam` runs. Later flags get their defaults.
 
+use jam_commands::people::{
+    accounts, ban, devices, invites, kick, login, logout, me, passwd, role, unban, whoami,
+};
+use jam_commands::playback::{back, pause, play, repeat, seek, skip, toggle, vote};
+use jam_commands::queue::{self, add, clear, export, move_row, note, remove, shuffle};
+use jam_commands::rooms::{close, create, rename, settings, use_room};
+use jam_commands::shell::{completions, man};
+use jam_commands::speakers::{join, outputs};
+use jam_hosting::cluster::args::{self as cluster, ClusterArgs};
+use jam_hosting::cluster::backup::args as backup;
+use jam_listener::options::player_args::PlayerArgs;
+
 use super::args::{AddArgs, JoinArgs, MoveArgs, PlayArgs, QueueArgs, RepeatArgs};
 use super::cluster::{BackupArgs, BackupVerb, ClusterVerb};
 use super::people::{DevicesVerb, InvitesVerb, PeopleVerb, PersonVerb};
 use super::rules::RuleVerb;
 use super::verb::Verb;
 use crate::commands::JamCommand;
-use crate::commands::cluster::args::{self as cluster, ClusterArgs};
-use crate::commands::cluster::backup::args as backup;
-use crate::commands::people::{
-    accounts, ban, devices, invites, kick, login, logout, me, passwd, role, unban, whoami,
-};
-use crate::commands::playback::{back, pause, play, repeat, seek, skip, toggle, vote};
-use crate::commands::queue::{self, add, clear, export, move_row, note, remove, shuffle};
-use crate::commands::rooms::{close, create, rename, settings, use_room};
-use crate::commands::shell::{completions, man};
-use crate::commands::speakers::{join, outputs};
-use crate::options::player_args::PlayerArgs;
 
 impl Verb {
     /// Whether it changes something that lasts when it succeeds, so that it must not be run again to see its result.

@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-
-use crate::commands::people::invite::InviteArgs;
-use crate::commands::people::invites::uses;
-use crate::commands::people::me::MeVerb;
-use crate::commands::people::passwords::DeviceArgs;
-use crate::commands::people::register::RegisterArgs;
-use crate::common::values::lifetime;
+use jam_commands::common::values::lifetime;
+use jam_commands::people::invite::InviteArgs;
+use jam_commands::people::invites::uses;
+use jam_commands::people::me::MeVerb;
+use jam_commands::people::passwords::DeviceArgs;
+use jam_commands::people::register::RegisterArgs;
 
 /// Commands about people.
 #[derive(Subcommand, Debug)]

@@ -1,9 +1,8 @@
 //! The released commands about the rules of a room.
 
 use clap::Subcommand;
-
-use crate::commands::people::member::MemberArgs;
-use crate::options::{RoomArg, complete};
+use jam_commands::people::member::MemberArgs;
+use jam_listener::options::{RoomArg, complete};
 
 /// Commands about settings, members, votes and notes.
 #[derive(Subcommand, Debug)]

@@ -1,18 +1,18 @@
 //! The released commands.
 
 use clap::Subcommand;
+use jam_commands::calibrate::CalibrateArgs;
+use jam_commands::queue::history::HistoryArgs;
+use jam_commands::rooms::list::RoomsArgs;
+use jam_commands::rooms::status::StatusArgs;
+use jam_commands::rooms::wait::WaitArgs;
+use jam_commands::shell::completions::Shell;
+use jam_listener::options::{RoomArg, SeekTo, complete};
 
 use super::args::{AddArgs, JoinArgs, MoveArgs, PlayArgs, QueueArgs, RepeatArgs};
 use super::cluster::ClusterVerb;
 use super::people::PersonVerb;
 use super::rules::RuleVerb;
-use crate::commands::calibrate::CalibrateArgs;
-use crate::commands::queue::history::HistoryArgs;
-use crate::commands::rooms::list::RoomsArgs;
-use crate::commands::rooms::status::StatusArgs;
-use crate::commands::rooms::wait::WaitArgs;
-use crate::commands::shell::completions::Shell;
-use crate::options::{RoomArg, SeekTo, complete};
 
 /// What `jam` does.
 #[derive(Subcommand, Debug)]

@@ -1,4 +1,5 @@
-//! Bursts of probes, one event for each probe: what `cluster/engine/src/time/follow.rs` and `client/src/listener/clock/link.rs` do in tasks.
+//! Bursts of probes, one event for each probe: what `cluster/engine/src/time/follow.rs` and
+//! `client/listener/src/listener/clock/link.rs` do in tasks.
 //! Whom to ask when, and what counts, `proto/src/sync/clock_follower` says here as there.
 
 use std::time::Duration;

@@ -1,12 +1,12 @@
 //! Plays and pauses what a room is playing.
 
+use jam_listener::error::Failure;
+use jam_listener::print::playing::name;
+use jam_listener::print::text;
 use jam_proto::command::Command;
 
 use super::Edit;
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::print::playing::name;
-use crate::print::text;
 
 pub(super) fn play(view: &View) -> Result<Edit, Failure> {
     let playing = view.playing();

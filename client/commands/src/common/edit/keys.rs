@@ -3,18 +3,19 @@
 use std::rc::Rc;
 
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::options::{Options, SeekTo};
+use jam_listener::print::output::Output;
 use jam_proto::time::Flicks;
+use jam_screen::controls::{Edit, Pressed, Submit};
+use jam_screen::keys::RoomKey;
 use tokio::sync::Mutex;
 
 use super::Editor;
-use crate::error::Failure;
-use crate::join::{Edit, Pressed, RoomKey, Submit};
-use crate::options::target::Target;
-use crate::options::{Options, SeekTo};
-use crate::print::output::Output;
 
 /// Sends the edits that keys stand for, all over the connection of `target`. The room itself tells what came of them.
-pub(crate) fn edits(options: &Options, target: Target) -> Edit<'_> {
+pub fn edits(options: &Options, target: Target) -> Edit<'_> {
     let editor = Rc::new(Mutex::new(Editor::of(options, target, Output::silent())));
     Box::new(move |pressed| {
         let editor = editor.clone();
@@ -29,7 +30,7 @@ pub(crate) fn edits(options: &Options, target: Target) -> Edit<'_> {
 }
 
 /// The same for commands that are complete already.
-pub(crate) fn submit(options: &Options, target: Target) -> Submit<'_> {
+pub fn submit(options: &Options, target: Target) -> Submit<'_> {
     let editor = Rc::new(Mutex::new(Editor::of(options, target, Output::silent())));
     Box::new(move |command, seen| {
         let editor = editor.clone();

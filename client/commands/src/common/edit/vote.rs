@@ -1,5 +1,8 @@
 //! A vote to skip the current song.
 
+use jam_listener::error::Failure;
+use jam_listener::print::playing::name;
+use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::ids::EntryId;
 use jam_proto::playing::{Playing, Sound};
@@ -7,9 +10,6 @@ use jam_proto::room::Action;
 
 use super::{Edit, Editor, nothing_current, song_of};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::print::playing::name;
-use crate::print::text;
 
 impl Editor<'_> {
     /// `jam vote`; `entry`: only if this one is current.

@@ -4,16 +4,15 @@ use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use jam_listener::options::{Options, hosts};
 use jam_world::system;
 use serde::Deserialize;
-
-use crate::options::{Options, hosts};
 
 /// In the data folder of a host. Also marks that as created by `jam host`.
 pub const STATE: &str = "host.json";
 
 /// Those of all running hosts.
-pub struct MusicFolders(Vec<MusicFolder>);
+pub(crate) struct MusicFolders(Vec<MusicFolder>);
 
 /// `[NAME=]DIR`, as `jamd --music` takes it.
 #[derive(Clone)]

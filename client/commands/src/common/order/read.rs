@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::level::FeatureLevel;
 use jam_proto::wire::v1::order_client::OrderClient;
@@ -9,10 +13,6 @@ use jam_proto::wire::v1::{OrderPage, ShowOrderRequest};
 
 use crate::common::catalog::{PAGE_BYTES_MAX, PAGE_ROWS};
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
 
 /// Enough for the queued songs of most rooms.
 const FIRST_ROWS: u32 = 50;
@@ -21,7 +21,7 @@ const OVERLAP_ROWS: u32 = 20;
 /// How often the reading starts again because two pages could not be joined.
 const READS_MAX: usize = 5;
 
-type Read = Result<Option<OrderPage>, Failure>;
+pub type Read = Result<Option<OrderPage>, Failure>;
 
 /// The current song, the list, and the number of rows in each section.
 pub async fn head(options: &Options, target: &mut Target) -> Read {
@@ -29,7 +29,7 @@ pub async fn head(options: &Options, target: &mut Target) -> Read {
 }
 
 /// The same, if it only improves a message: an edit does not fail for it.
-pub async fn for_message(
+pub(crate) async fn for_message(
     options: &Options,
     target: &mut Target,
     output: Output,
@@ -61,7 +61,7 @@ pub(crate) async fn queued(
 }
 
 /// Reads on until the rows are enough, or end.
-pub async fn until(
+pub(crate) async fn until(
     options: &Options,
     target: &mut Target,
     is_enough: impl Fn(&OrderPage) -> bool,
@@ -70,11 +70,11 @@ pub async fn until(
 }
 
 /// The number of songs after the current one.
-pub fn total(order: &OrderPage) -> usize {
+pub(crate) fn total(order: &OrderPage) -> usize {
     [order.requests, order.from_list, order.picks].iter().map(|count| *count as usize).sum()
 }
 
-pub fn is_all_queued(order: &OrderPage) -> bool {
+pub(crate) fn is_all_queued(order: &OrderPage) -> bool {
     order.rows.len() >= total(order)
         && order.current.iter().chain(&order.rows).all(|row| row.entry != 0)
 }

@@ -1,5 +1,11 @@
 //! A room's order as text and as JSON.
 
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::fields::EntryField;
+use jam_listener::print::output::{Capture, Output};
+use jam_listener::print::playing::queue_waits_for;
+use jam_listener::print::{rows, text};
 use jam_proto::event::{Entry, Repeat};
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::{OrderPage, OrderRow, Row};
@@ -8,12 +14,6 @@ use serde_json::{Value, json};
 use super::read;
 use crate::common::remarks::Remarks;
 use crate::common::view::View;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::fields::EntryField;
-use crate::print::output::{Capture, Output};
-use crate::print::playing::queue_waits_for;
-use crate::print::{rows, text};
 
 const NAME_COLUMNS_MAX: usize = 56;
 /// The section of the current song, which has no heading.

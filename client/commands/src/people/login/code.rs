@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ask_as_stranger;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::people::secrets::RefreshToken;
 use jam_proto::wire::v1::device_login_client::DeviceLoginClient;
@@ -10,11 +14,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
-use crate::commands::people::admit::{end_previous, machine_name, save, tell};
-use crate::error::Failure;
-use crate::net::connection::ask_as_stranger;
-use crate::options::Options;
-use crate::print::text;
+use crate::people::admit::{end_previous, machine_name, save, tell};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const WAIT_MINUTES: u64 = 10;

@@ -1,19 +1,19 @@
 //! `jam me export`: joins the parts of the document that the node assembles.
 
+use jam_listener::error::{Failure, malformed};
+use jam_listener::options::Options;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::data_export_client::DataExportClient;
 use jam_proto::wire::v1::{DataExportRequest, MeReply};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
-use crate::commands::library::regions;
-use crate::commands::people::account::me;
-use crate::commands::people::calls::person_json;
-use crate::commands::people::devices::device_json;
-use crate::commands::people::{app_passwords, invites};
-use crate::commands::{playlists, plays, podcasts, recommendations};
-use crate::error::{Failure, malformed};
-use crate::options::Options;
+use crate::library::regions;
+use crate::people::account::me;
+use crate::people::calls::person_json;
+use crate::people::devices::device_json;
+use crate::people::{app_passwords, invites};
+use crate::{playlists, plays, podcasts, recommendations};
 
 /// A part has up to 10,000 plays, and the tags of each may have 16 KiB.
 const PART_BYTES_MAX: usize = 256 << 20;

@@ -6,15 +6,15 @@ use std::path::Path;
 
 use jam_files::lists::ListError;
 use jam_files::lists::itunes::{self, Opinion};
+use jam_listener::error::Failure;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::{ImportedRecord, ListedSong};
 use jam_subsonic::client::{self as subsonic, Account, Client, Listing, Named, Personal};
 
 use super::MoveInArgs;
-use crate::commands::playlists::import::{listed, read_file};
-use crate::error::Failure;
-use crate::print::output::Output;
-use crate::print::text;
+use crate::playlists::import::{listed, read_file};
 
 /// An album is recognised by so many of its songs.
 const ALBUM_SONGS_MAX: usize = 30;

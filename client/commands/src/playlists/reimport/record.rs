@@ -4,12 +4,11 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
 use jam_world::system;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
-
-use crate::error::Failure;
-use crate::options::Options;
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Record {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
-use crate::commands::plays::period::PeriodArgs;
+use crate::plays::period::PeriodArgs;
 
 /// Every sum of so many digits is exact in JSON.
 const AMOUNT_DIGITS_MAX: usize = 13;
@@ -12,9 +12,9 @@ const AMOUNT_DIGITS_MAX: usize = 13;
 /// Report what was played, for a room's owner or an operator
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam report plays --from 2026-12-01 --to 2026-12-31 --csv")]
-pub(crate) struct ReportArgs {
+pub struct ReportArgs {
     #[command(subcommand)]
-    pub verb: ReportVerb,
+    pub(crate) verb: ReportVerb,
 }
 
 #[derive(Subcommand, Debug)]

@@ -6,13 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use jam_files::shares::{self, Share, Shares};
+use jam_listener::error::Failure;
+use jam_listener::print::{dates, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::plays::split;
 use jam_proto::wire::v1::{CountedSong, UtcOffset};
 use jiff::Timestamp;
-
-use crate::error::Failure;
-use crate::print::{dates, text};
 
 /// What one holder gets.
 #[derive(Debug, Default)]

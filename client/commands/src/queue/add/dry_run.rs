@@ -1,5 +1,14 @@
 //! `jam add --dry-run`: what would be added, and how much of it would be sent.
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
+use jam_listener::songs::order::Plan;
+use jam_listener::songs::playlist;
+use jam_listener::songs::prepare::{Preparer, unsupported};
+use jam_listener::songs::upload::have;
 use jam_proto::wire::v1 as wire;
 use serde_json::json;
 
@@ -7,15 +16,6 @@ use crate::common::catalog::Catalog;
 use crate::common::file_failures::tell_failed;
 use crate::common::hosted::Hosted;
 use crate::common::locations::item_at;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
-use crate::songs::order::Plan;
-use crate::songs::playlist;
-use crate::songs::prepare::{Preparer, unsupported};
-use crate::songs::upload::have;
 
 /// Looks at each file, and changes nothing.
 pub(super) async fn show(

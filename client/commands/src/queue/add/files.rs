@@ -7,6 +7,16 @@ mod queued;
 
 use std::path::{Path, PathBuf};
 
+use jam_listener::error::Failure;
+use jam_listener::net::session::Session;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::songs::order::Plan;
+use jam_listener::songs::playlist;
+use jam_listener::songs::prepare::{Prepared, Preparer};
+use jam_listener::songs::steady::expect_complete;
+use jam_listener::songs::upload::{Uploaded, known, upload};
 use jam_proto::command::Command;
 use jam_proto::convert::cut_tag;
 use jam_proto::error_code::ErrorCode;
@@ -32,16 +42,6 @@ use crate::common::order::show::tell_wait;
 use crate::common::progress::{Progress, SongBar};
 use crate::common::room_library;
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::net::session::Session;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::songs::order::Plan;
-use crate::songs::playlist;
-use crate::songs::prepare::{Prepared, Preparer};
-use crate::songs::steady::expect_complete;
-use crate::songs::upload::{Uploaded, known, upload};
 
 /// A file that the cluster holds and that waits to be queued.
 struct Ready<'a> {

@@ -3,19 +3,19 @@
 mod decade_songs;
 
 use futures_util::FutureExt;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::wire::v1::Station;
 use serde_json::json;
 
 use self::decade_songs::DecadeSongs;
-use crate::commands::podcasts::Episodes;
 use crate::common::add_items::AddItems;
 use crate::common::catalog::Catalog;
 use crate::common::{room_library, stations};
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
+use crate::podcasts::Episodes;
 
 /// An exact name in the library wins. Then come a decade, an episode's exact name, any full match, and last a close match.
 pub(crate) async fn add(

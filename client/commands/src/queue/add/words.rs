@@ -3,11 +3,11 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use jam_listener::print::text;
 use jam_proto::playlists::LIKES;
 
 use crate::common::catalog::is_id;
 use crate::common::stations;
-use crate::print::text;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Meaning {

@@ -1,14 +1,14 @@
 //! The settings of `jam room` that concern the library.
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
 use jam_proto::wire::v1::{ChangeRoomRequest, RoomLibrary};
 use serde_json::json;
 
-use crate::commands::library::regions::{self, RegionArgs};
 use crate::common::room_library;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
+use crate::library::regions::{self, RegionArgs};
 
 const GUESTS_SEARCH: &str = "guests-search";
 const AUTOPLAY: &str = "autoplay";

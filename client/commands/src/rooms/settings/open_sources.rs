@@ -1,14 +1,14 @@
 //! `jam room open-sources`: the restricted sources that a room's guests and automatic picks may use.
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
 use jam_proto::wire::v1::{ChangeRoomRequest, RoomLibrary, SourceNames};
 use serde_json::json;
 
 use crate::common::room_library;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
 
 pub const NAME: &str = "open-sources";
 const NONE: &str = "none";

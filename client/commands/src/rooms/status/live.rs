@@ -1,5 +1,10 @@
 //! What `jam status` says of live sound.
 
+use jam_listener::options::target::Target;
+use jam_listener::print::fields::EntryField;
+use jam_listener::print::live::{LiveDetails, LiveStatus, outdated, upgrade_advice};
+use jam_listener::print::playing::{Caption, mark};
+use jam_listener::print::text;
 use jam_proto::live::{Hold, Live};
 use jam_proto::playing::Sound;
 use jam_proto::wire::v1 as wire;
@@ -7,11 +12,6 @@ use jam_proto::wire::v1::live_client::LiveClient;
 use serde_json::{Value, json};
 
 use crate::common::view::View;
-use crate::options::target::Target;
-use crate::print::fields::EntryField;
-use crate::print::live::{LiveDetails, LiveStatus, outdated, upgrade_advice};
-use crate::print::playing::{Caption, mark};
-use crate::print::text;
 
 /// The rest of the status is worth showing without these, so a failure leaves them empty.
 pub(super) async fn details(target: &mut Target, view: &View) -> LiveDetails {
@@ -107,12 +107,12 @@ pub(super) fn interrupted_line(view: &View) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use jam_listener::print::fields::StatusField;
     use jam_proto::time::SharedTime;
 
     use super::super::{current_lines, status_field};
     use super::*;
-    use crate::print::fields::StatusField;
-    use crate::print::live::tests::{empty_room, start_station};
+    use crate::live_room::{empty_room, start_station};
 
     #[test]
     fn a_status_shows_live_sound_and_who_must_upgrade() {

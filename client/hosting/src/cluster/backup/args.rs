@@ -32,7 +32,7 @@ impl FromStr for BackupPlace {
 
 #[derive(Args, Debug, Clone)]
 #[command(subcommand_negates_reqs = true)]
-pub(crate) struct BackupArgs {
+pub struct BackupArgs {
     /// The destination: a file, a folder (one that exists, or a name that ends with /), or a store: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER. Folders and stores reuse songs from earlier backups; a store also keeps each backup
     #[arg(value_name = "FILE|DIR|URL", required = true)]
     pub to: Option<BackupPlace>,
@@ -48,7 +48,7 @@ pub(crate) struct BackupArgs {
 }
 
 #[derive(Subcommand, Debug, Clone)]
-pub(crate) enum BackupVerb {
+pub enum BackupVerb {
     /// Verify a whole backup and show what it contains; works offline
     #[command(after_help = "Example:\n  jam cluster backup check monday.jam")]
     Check {

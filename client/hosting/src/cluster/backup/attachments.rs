@@ -15,21 +15,21 @@ use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use jam_backup::{Contents, State};
+use jam_listener::error::Failure;
 use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::library::{Item, Source};
 use jam_proto::wire::v1::Track;
 use jam_world::system;
 
 use super::encryption::{SecretKeys, at, encrypted_name};
-use crate::error::Failure;
 
-pub(in crate::commands) const SHARED_SONGS: &str = "shared.uploads";
+pub(crate) const SHARED_SONGS: &str = "shared.uploads";
 
-pub(in crate::commands) fn songs_of(backup: &Path) -> PathBuf {
+pub(crate) fn songs_of(backup: &Path) -> PathBuf {
     plain_name(backup).with_extension("uploads")
 }
 
-pub(in crate::commands) fn subscriptions_of(backup: &Path) -> PathBuf {
+pub(crate) fn subscriptions_of(backup: &Path) -> PathBuf {
     plain_name(backup).with_extension("podcasts")
 }
 
@@ -41,7 +41,7 @@ fn plain_name(backup: &Path) -> PathBuf {
 }
 
 /// The bytes of such a file, or else of its encrypted copy.
-pub(in crate::commands) fn read(file: &Path, keys: &SecretKeys) -> io::Result<Vec<u8>> {
+pub(crate) fn read(file: &Path, keys: &SecretKeys) -> io::Result<Vec<u8>> {
     if file.try_exists()? {
         return fs::read(file);
     }
@@ -51,7 +51,7 @@ pub(in crate::commands) fn read(file: &Path, keys: &SecretKeys) -> io::Result<Ve
 }
 
 /// The songs that the backup's node cannot copy again, with their covers and lyrics, which may have come from other files.
-pub(in crate::commands) fn irreplaceable(state: &State) -> Vec<ContentHash> {
+pub(crate) fn irreplaceable(state: &State) -> Vec<ContentHash> {
     let tracks = state.shard.tracks().filter(|(id, _)| !has_original(state, **id));
     tracks.flat_map(|(id, track)| files_of(*id, track)).collect()
 }
@@ -76,7 +76,7 @@ fn files_of(id: TrackId, track: &Track) -> impl Iterator<Item = ContentHash> {
 }
 
 /// How many such songs the restored data folder `data` lacks.
-pub(in crate::commands) fn count_missing(state: &State, data: &Path) -> usize {
+pub(crate) fn count_missing(state: &State, data: &Path) -> usize {
     let needed = state.songs();
     let tracks = state.shard.tracks().filter(|(id, _)| !has_original(state, **id));
     let files = tracks.map(|(id, _)| ContentHash::from(*id));

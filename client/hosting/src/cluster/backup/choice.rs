@@ -8,6 +8,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use jam_backup::{BackupError, Flaw};
+use jam_listener::error::Failure;
+use jam_listener::print::{dates, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1::BackupHead;
 
@@ -16,11 +18,9 @@ use super::attachments::SHARED_SONGS;
 use super::encryption::{SecretKeys, is_encrypted, needs_key};
 use super::listing::{backups_in, folders_in, modified};
 use super::unfinished;
-use crate::error::Failure;
-use crate::print::{dates, text};
 
 /// The backup to restore.
-pub(in crate::commands) struct Choice {
+pub(crate) struct Choice {
     pub place: BackupPlace,
     /// Reasons why the user may want another one.
     pub warnings: Vec<String>,
@@ -39,10 +39,7 @@ struct Locked {
 
 /// A folder of backup files stands for the newest one that `keys` open. Anything else stands for
 /// itself, and fails if they do not open it.
-pub(in crate::commands) fn choose(
-    given: &BackupPlace,
-    keys: &SecretKeys,
-) -> Result<Choice, Failure> {
+pub(crate) fn choose(given: &BackupPlace, keys: &SecretKeys) -> Result<Choice, Failure> {
     let warnings = match given {
         BackupPlace::Path(folder) if folder.is_dir() && !folder.join("state.jam").exists() => {
             return newest_in(folder, keys);
@@ -142,11 +139,7 @@ fn warn_if_older(file: &Path, keys: &SecretKeys) -> Option<Vec<String>> {
 }
 
 /// A warning if `folder` has a backup that is newer than `file`.
-pub(in crate::commands) fn warn_of_newer_in(
-    folder: &Path,
-    file: &Path,
-    keys: &SecretKeys,
-) -> Option<String> {
+pub(crate) fn warn_of_newer_in(folder: &Path, file: &Path, keys: &SecretKeys) -> Option<String> {
     let given = Candidate::read(file, keys).ok()?;
     let others = backups_in(folder).into_iter().filter_map(|it| Candidate::read(&it, keys).ok());
     let newest = newest_per_cluster(others.collect()).pop()?;

@@ -4,6 +4,10 @@ use std::io;
 use std::path::Path;
 
 use jam_backup::{Contents, SequentialWriter, State};
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::error_code::ErrorCode;
 use jam_world::system;
 
@@ -11,11 +15,7 @@ use super::args::BackupPlace;
 use super::attachments::count_required;
 use super::encryption::{PublicKey, STORE_REFUSAL, at};
 use super::expect_all;
-use crate::commands::cluster::download;
-use crate::error::Failure;
-use crate::net::connection::ClusterConnection;
-use crate::options::Options;
-use crate::print::text;
+use crate::cluster::download;
 
 pub(super) fn expect_new_file(to: &BackupPlace) -> Result<(), Failure> {
     let BackupPlace::Path(path) = to else { return Err(Failure::Usage(STORE_REFUSAL.to_owned())) };

@@ -3,7 +3,7 @@
 //! No error repeats a key, because a user may give the secret one by mistake.
 
 #[cfg(test)]
-pub(in crate::commands) mod test_keys;
+pub(crate) mod test_keys;
 
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
@@ -12,21 +12,20 @@ use std::path::{Path, PathBuf};
 use age::stream::{StreamReader, StreamWriter};
 use age::{DecryptError, Decryptor, Encryptor, Identity, IdentityFile, NoCallbacks, Recipient};
 use jam_backup::{BackupError, Flaw};
+use jam_listener::error::Failure;
+use jam_listener::print::text;
 
-use crate::error::Failure;
-use crate::print::text;
-
-pub(in crate::commands) const STORE_REFUSAL: &str = "a store can't be encrypted with --encrypt-to: its backups share their songs, and Jam must \
+pub(crate) const STORE_REFUSAL: &str = "a store can't be encrypted with --encrypt-to: its backups share their songs, and Jam must \
      read them to delete the songs that none needs. Use the store's own encryption, or upload an encrypted backup file";
 
 const MAGIC: &[u8; 19] = b"age-encryption.org/";
 
 /// What backups are encrypted to.
-pub(in crate::commands) struct PublicKey(Box<dyn Recipient>);
+pub(crate) struct PublicKey(Box<dyn Recipient>);
 
 /// The keys of `--identity`; none without that flag.
 #[derive(Default)]
-pub(in crate::commands) struct SecretKeys(Vec<KeyPair>);
+pub(crate) struct SecretKeys(Vec<KeyPair>);
 
 struct KeyPair {
     secret: Box<dyn Identity + Send + Sync>,
@@ -35,7 +34,7 @@ struct KeyPair {
 }
 
 /// The plain bytes of a file.
-pub(in crate::commands) enum Plaintext {
+pub(crate) enum Plaintext {
     Unencrypted(File),
     Decrypted(Box<StreamReader<BufReader<File>>>),
 }
@@ -176,7 +175,7 @@ pub(super) fn needs_key(error: &BackupError) -> bool {
 }
 
 /// The name of a file's encrypted copy.
-pub(in crate::commands) fn encrypted_name(path: &Path) -> PathBuf {
+pub(crate) fn encrypted_name(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".age");
     name.into()

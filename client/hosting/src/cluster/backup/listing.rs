@@ -27,7 +27,7 @@ pub(super) fn backups_in(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
-pub(in crate::commands) fn has_encrypted_backups(folder: &Path) -> bool {
+pub(crate) fn has_encrypted_backups(folder: &Path) -> bool {
     backups_in(folder).iter().any(|file| file.extension().is_some_and(|it| it == "age"))
 }
 

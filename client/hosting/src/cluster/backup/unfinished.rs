@@ -5,15 +5,15 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
+use jam_listener::print::{dates, text};
 use jam_proto::wire::v1::BackupHead;
 use jam_world::system;
 use serde::{Deserialize, Serialize};
 
 use super::listing::modified;
-use crate::print::{dates, text};
 
 /// The file that is being copied.
-pub(in crate::commands) const PART: &str = "copy.part";
+pub(crate) const PART: &str = "copy.part";
 const MARKER: &str = "unfinished.json";
 
 /// The newest backup that the copy brings. It is not encrypted, so it holds none of its contents.
@@ -26,7 +26,7 @@ struct Marker {
 }
 
 /// Call it before the first byte of a copy.
-pub(in crate::commands) fn mark(folder: &Path, newest: &BackupHead) -> io::Result<()> {
+pub(crate) fn mark(folder: &Path, newest: &BackupHead) -> io::Result<()> {
     let marker = Marker {
         cluster: newest.cluster_id.clone(),
         index: newest.index,
@@ -42,7 +42,7 @@ pub(in crate::commands) fn mark(folder: &Path, newest: &BackupHead) -> io::Resul
 }
 
 /// Call it once every backup is in place.
-pub(in crate::commands) fn unmark(folder: &Path) -> io::Result<()> {
+pub(crate) fn unmark(folder: &Path) -> io::Result<()> {
     for name in [PART, MARKER] {
         match fs::remove_file(folder.join(name)) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),

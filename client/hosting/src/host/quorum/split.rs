@@ -1,12 +1,12 @@
 //! Says that a recovery or a restore has left two clusters with this party.
 
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_proto::wire::v1::ClusterStatusReply;
+use jam_screen::pinned;
 use serde_json::json;
 
-use crate::commands::host::banner;
-use crate::join::pinned;
-use crate::options::Options;
-use crate::print::text;
+use crate::host::banner;
 
 pub(super) struct SplitReporter {
     /// The warning that stands, or nothing.

@@ -9,11 +9,11 @@ use indicatif::ProgressBar;
 use jam_proto::wire::v1::BackupHead;
 use jam_world::system;
 
-use crate::commands::cluster::backup::attachments::{SHARED_SONGS, songs_of, subscriptions_of};
-use crate::commands::cluster::backup::encryption::{PublicKey, encrypted_name};
-use crate::commands::cluster::backup::unfinished;
-use crate::commands::host::folder::{BACKUPS_KEPT, SONGS};
-use crate::commands::host::swap::{rename, unless_missing};
+use crate::cluster::backup::attachments::{SHARED_SONGS, songs_of, subscriptions_of};
+use crate::cluster::backup::encryption::{PublicKey, encrypted_name};
+use crate::cluster::backup::unfinished;
+use crate::host::folder::{BACKUPS_KEPT, SONGS};
+use crate::host::swap::{rename, unless_missing};
 
 /// A large file is synced in steps, so that the progress is that of the disk and not of its cache.
 const STEP_BYTES: u64 = 4 << 20;
@@ -228,10 +228,10 @@ mod tests {
     use jam_proto::shard::Shard;
 
     use super::*;
-    use crate::commands::cluster::backup::args::BackupPlace;
-    use crate::commands::cluster::backup::choice::choose;
-    use crate::commands::cluster::backup::encryption::SecretKeys;
-    use crate::commands::cluster::backup::encryption::test_keys::PUBLIC;
+    use crate::cluster::backup::args::BackupPlace;
+    use crate::cluster::backup::choice::choose;
+    use crate::cluster::backup::encryption::SecretKeys;
+    use crate::cluster::backup::encryption::test_keys::PUBLIC;
 
     fn mirror(home: &Path) -> Mirror {
         Mirror {

@@ -4,17 +4,17 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::print::text;
 use jam_world::{World, replace_secret};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::commands::cluster::backup::encryption::{PublicKey, STORE_REFUSAL};
-use crate::commands::host::args::HostArgs;
-use crate::commands::host::banner;
-use crate::commands::host::folder::unusable;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::print::text;
+use crate::cluster::backup::encryption::{PublicKey, STORE_REFUSAL};
+use crate::host::args::HostArgs;
+use crate::host::banner;
+use crate::host::folder::unusable;
 
 /// In the data folder. The node reads it for the operator's page.
 const FILE: &str = "second-folder.json";
@@ -33,7 +33,7 @@ pub(super) struct SecondFolder {
 }
 
 /// Refuses a wrong `--encrypt-to` before anything starts.
-pub(in crate::commands::host) fn check_key(args: &HostArgs) -> Result<(), Failure> {
+pub(in crate::host) fn check_key(args: &HostArgs) -> Result<(), Failure> {
     let has_store = std::env::var_os("JAM_BACKUP_STORE").is_some_and(|it| !it.is_empty());
     match PublicKey::parse(args.encrypt_to.as_deref())? {
         Some(_) if has_store => {
@@ -45,7 +45,7 @@ pub(in crate::commands::host) fn check_key(args: &HostArgs) -> Result<(), Failur
 
 /// Saves the flags, if any were given. Each keeps its last value otherwise, so a new folder stays
 /// encrypted.
-pub(in crate::commands::host) async fn configure(
+pub(in crate::host) async fn configure(
     local: &Options,
     args: &HostArgs,
     data: &Path,
@@ -77,7 +77,7 @@ pub(in crate::commands::host) async fn configure(
 }
 
 /// Goes on encrypting to the key of a restored backup, unless this data folder has its own choice.
-pub(in crate::commands::host) async fn inherit_key(
+pub(in crate::host) async fn inherit_key(
     typed: &Options,
     data: &Path,
     key: &str,

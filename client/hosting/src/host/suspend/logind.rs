@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use futures_util::StreamExt;
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
 use jam_proto::wire::v1::ResumeMachineRequest;
 use mpris_server::zbus::{self, Connection, OwnedFd, Proxy};
 use tokio::time::{sleep, timeout};
 
-use crate::commands::host::{banner, quit};
-use crate::error::Failure;
-use crate::options::Options;
+use crate::host::{banner, quit};
 
 const SERVICE: &str = "org.freedesktop.login1";
 const PATH: &str = "/org/freedesktop/login1";

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use jam_audio::clocks::{differ, slept_ns};
 use jam_link::{Address, Backoff, Options, ProbeStream};
 use jam_proto::sync::clock_follower::{Burst, LinkId, ProbePolicy, Prober};
 use jam_proto::wire::v1::time_client::TimeClient;
@@ -12,7 +13,6 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::played_on::PlayedOn;
-use crate::audio::clocks::{differ, slept_ns};
 use crate::error::call_error::CallError;
 use crate::net::connection::OPTIONS;
 use crate::net::connection::nodes::NodeDirectory;

@@ -10,6 +10,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use jam_audio::clocks::{differ, slept_ns};
+use jam_audio::{ClockStanding, ClockView};
 use jam_link::Address;
 use jam_proto::place;
 use jam_proto::sync::clock_follower::{
@@ -23,10 +25,9 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use super::ClockConfig;
 use super::link::{BurstResult, Link};
 use super::played_on::PlayedOn;
-use crate::audio::clocks::{differ, slept_ns};
-use crate::audio::{ClockStanding, ClockView};
 use crate::net::connection::nodes::{Departure, Ranked, parse_all};
 use crate::net::news::News;
+
 use choice::{Choice, Situation};
 use edge_time::EdgeTime;
 use links::Links;

@@ -5,10 +5,9 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use jam_audio::ClockView;
 use jam_proto::time::SharedTime;
 use jam_world::Clock;
-
-use crate::audio::ClockView;
 
 /// The one-way delay from a node to this listener. The follower measures it, and the listener's report uses it.
 #[derive(Debug)]
@@ -49,12 +48,12 @@ impl Way {
 
 #[cfg(test)]
 mod tests {
+    use jam_audio::ClockStanding;
     use jam_proto::sync::SharedMap;
     use jam_proto::time::Flicks;
     use jam_world::World;
 
     use super::*;
-    use crate::audio::ClockStanding;
 
     #[test]
     fn a_slow_mark_counts_at_once_and_fades() {

@@ -21,7 +21,7 @@ const FADE_MS: i64 = 50;
 const REFUSED_PAUSE: Duration = Duration::from_millis(200);
 const LAST_PLAYS_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(crate) struct Away {
+pub struct Away {
     listener: Listener,
     speaker: Speaker,
     plays: PlayReporter,

@@ -6,17 +6,16 @@
 
 use std::collections::BTreeMap;
 
+use jam_audio::Window;
 use jam_proto::time::{Flicks, SharedTime};
 use jam_proto::wire::v1 as wire;
-
-use crate::audio::Window;
 
 /// The part of a hand-off's lead that allows for the commit and for busy machines.
 const MARGIN_MS: u32 = 100;
 const LEAD_MS_MAX: u32 = 3_000;
 
 /// A volume from 0 to 100, and whether it is muted.
-pub(crate) type Level = (u8, bool);
+pub type Level = (u8, bool);
 
 /// A call that is answered with the list.
 #[derive(Clone, Debug, PartialEq)]

@@ -11,14 +11,14 @@ use crate::listener::retry::Retrying;
 use crate::net::connection::ClusterConnection;
 use crate::net::connection::nodes::NodeDirectory;
 
-pub(crate) struct Standby {
+pub struct Standby {
     nodes: Retrying,
     /// It names no room, so the cluster leaves the speaker where it has sent it.
     pub(super) own: wire::AttachSpeakerRequest,
 }
 
 /// The room that a house speaker is to play.
-pub(crate) struct Assignment {
+pub struct Assignment {
     pub room: RoomCode,
     /// Whose room it is.
     pub user: String,

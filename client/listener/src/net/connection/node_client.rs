@@ -65,7 +65,8 @@ impl NodeClient {
         SegmentsClient::new(self.0.clone())
     }
     /// Any other service, by its client's constructor.
-    pub(crate) fn service<Client>(&self, new: impl FnOnce(Signed) -> Client) -> Client {
+    #[doc(hidden)]
+    pub fn service<Client>(&self, new: impl FnOnce(Signed) -> Client) -> Client {
         new(self.0.clone())
     }
     /// An account's running players.
@@ -85,7 +86,8 @@ impl NodeClient {
         AuthClient::new(self.0.channel.clone())
     }
     /// The connection itself, which adds no token.
-    pub(crate) fn unsigned(&self) -> Channel {
+    #[doc(hidden)]
+    pub fn unsigned(&self) -> Channel {
         self.0.channel.clone()
     }
     /// Accounts, devices and invites.
@@ -93,15 +95,18 @@ impl NodeClient {
         AccountsClient::new(self.0.clone()).max_decoding_message_size(64 << 20)
     }
     /// For join tokens.
-    pub(crate) fn machines(&self) -> MachinesClient<Signed> {
+    #[doc(hidden)]
+    pub fn machines(&self) -> MachinesClient<Signed> {
         MachinesClient::new(self.0.clone())
     }
 
-    pub(crate) fn failover(&self) -> FailoverClient<Signed> {
+    #[doc(hidden)]
+    pub fn failover(&self) -> FailoverClient<Signed> {
         FailoverClient::new(self.0.clone())
     }
 
-    pub(crate) fn settings(&self) -> ClusterSettingsClient<Signed> {
+    #[doc(hidden)]
+    pub fn settings(&self) -> ClusterSettingsClient<Signed> {
         ClusterSettingsClient::new(self.0.clone())
     }
     /// For operators.
@@ -118,7 +123,8 @@ impl NodeClient {
     }
 
     /// Whether the node refuses to be read without a token or a login. `None`: the connection has failed.
-    pub(crate) async fn needs_credentials(&self) -> Option<bool> {
+    #[doc(hidden)]
+    pub async fn needs_credentials(&self) -> Option<bool> {
         let mut channel = self.unsigned();
         poll_fn(|context| channel.poll_ready(context)).await.ok()?;
         let request = Request::get("/web/address").body(Body::empty()).ok()?;
@@ -155,7 +161,8 @@ impl Dialer {
     }
 
     /// The login whose token requests carry, if any.
-    pub(crate) fn login(&self) -> Option<&Login> {
+    #[doc(hidden)]
+    pub fn login(&self) -> Option<&Login> {
         match &self.credential {
             Credential::Login(login) => Some(login),
             Credential::Fixed(_) => None,

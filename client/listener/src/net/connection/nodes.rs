@@ -15,9 +15,10 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::net::connection::{Dialer, NodeClient};
+
 pub(crate) use home::Departure;
 use home::Home;
-pub(crate) use ranking::Ranked;
+pub use ranking::Ranked;
 use ranking::Ranking;
 
 /// Shared by all that needs any node.
@@ -98,7 +99,8 @@ impl NodeDirectory {
     }
 
     /// All nodes, best first.
-    pub(crate) fn ranked(&self) -> Vec<Ranked> {
+    #[doc(hidden)]
+    pub fn ranked(&self) -> Vec<Ranked> {
         let home = self.home.borrow().as_ref().map(|home| home.address.clone());
         self.ranking().sort(&self.all(), home.as_ref())
     }
@@ -185,7 +187,8 @@ impl NodeDirectory {
     }
 
     /// A new connection, each time to another node. One that does not answer does not hold up the rest.
-    pub(crate) async fn dial_other(&self) -> Option<NodeClient> {
+    #[doc(hidden)]
+    pub async fn dial_other(&self) -> Option<NodeClient> {
         let order = self.in_turn();
         let attempts: Vec<_> = order.iter().map(|address| self.dialer.dial(address)).collect();
         first_success(attempts).await.ok()

@@ -3,6 +3,8 @@
 use std::collections::HashMap;
 use std::path::Path;
 
+use jam_listener::options::SeekTo;
+use jam_listener::print::playing::Caption;
 use jam_proto::ids::EntryId;
 use jam_proto::time::Flicks;
 use mpris_server::zbus::{self, Connection, Variant};
@@ -12,8 +14,6 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use super::{Control, DesktopState, Request};
-use crate::options::SeekTo;
-use crate::print::playing::Caption;
 
 /// Widgets count on by themselves. They are told of a position that is further than this from their count: µs.
 const JUMP_US: i64 = 1_000_000;

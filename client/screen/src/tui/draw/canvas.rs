@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use jam_listener::print::text;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
@@ -9,10 +10,9 @@ use ratatui::text::Span;
 use ratatui::widgets::Widget;
 use unicode_width::UnicodeWidthStr;
 
-use crate::join::tui::messages::Log;
-use crate::join::tui::model::Target;
-use crate::join::tui::theme::Theme;
-use crate::print::text;
+use crate::tui::messages::Log;
+use crate::tui::model::Target;
+use crate::tui::theme::Theme;
 
 /// Emoji that take joiners begin here, behind the alphabets that do.
 const FIRST_SYMBOL: char = '←';

@@ -4,8 +4,8 @@ use ratatui::layout::Rect;
 use ratatui::style::{Color, Style};
 
 use super::canvas::Canvas;
-use crate::join::tui::details::COVER_SIDE;
-use crate::join::tui::theme::Depth;
+use crate::tui::details::COVER_SIDE;
+use crate::tui::theme::Depth;
 
 /// From dark to light, on a dark background.
 const SHADES: [char; 5] = [' ', '░', '▒', '▓', '█'];

@@ -1,20 +1,20 @@
 //! The rows below every view: uploads, one message, the current song, and how well it is in step.
 
+use jam_listener::print::playing::Caption;
+use jam_listener::print::text;
 use jam_proto::event::Repeat;
 use jam_proto::playing::Sound;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 
 use super::canvas::{Canvas, columns, joined, take_bottom, take_left, take_right};
-use crate::join::followed;
-use crate::join::line::progress;
-use crate::join::tui::action::{Action, Control, Shift, View};
-use crate::join::tui::jobs::Upload;
-use crate::join::tui::messages::Tone;
-use crate::join::tui::model::{Model, Prompt, Target};
-use crate::join::tui::order::changes::Change;
-use crate::print::playing::Caption;
-use crate::print::text;
+use crate::followed;
+use crate::line::progress;
+use crate::tui::action::{Action, Control, Shift, View};
+use crate::tui::jobs::Upload;
+use crate::tui::messages::Tone;
+use crate::tui::model::{Model, Prompt, Target};
+use crate::tui::order::changes::Change;
 
 /// Rows for a message that says what went wrong, and for uploads.
 const ROWS_MAX: usize = 3;

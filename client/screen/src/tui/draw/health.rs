@@ -1,5 +1,6 @@
 //! The Health view: the nodes, the clock and the output, a plot of the last minutes, and what the cluster did.
 
+use jam_listener::print::text;
 use jam_proto::place;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -8,9 +9,8 @@ use ratatui::widgets::{Axis, Chart, Dataset, GraphType};
 
 use super::canvas::{Canvas, joined, take_bottom, take_top};
 use super::table::{Column, Table};
-use crate::join::tui::health::{Health, PLOTTED_NS};
-use crate::join::tui::model::Model;
-use crate::print::text;
+use crate::tui::health::{Health, PLOTTED_NS};
+use crate::tui::model::Model;
 
 /// The least rows of a view with headings and the details of the clock.
 const IN_DETAIL: u16 = 14;

@@ -1,14 +1,14 @@
 //! The Library view: songs that the cluster has, or files of this machine.
 
+use jam_listener::print::text;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::canvas::{Canvas, joined, take_top};
 use super::table::{Column, Table};
-use crate::join::tui::action::Action;
-use crate::join::tui::library::{Content, Picker};
-use crate::join::tui::model::Model;
-use crate::print::text;
+use crate::tui::action::Action;
+use crate::tui::library::{Content, Picker};
+use crate::tui::model::Model;
 
 const SONGS: [Column; 4] = [
     Column::fixed("", 1),

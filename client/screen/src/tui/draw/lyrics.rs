@@ -1,14 +1,14 @@
 //! The lyrics in the Now view.
 
+use jam_listener::print::lyrics::current;
+use jam_listener::print::text;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthChar;
 
 use super::canvas::{Canvas, joined};
-use crate::join::tui::action::Action;
-use crate::join::tui::model::{Model, Target};
-use crate::print::lyrics::current;
-use crate::print::text;
+use crate::tui::action::Action;
+use crate::tui::model::{Model, Target};
 
 /// For the mark of the current line, and for the indent of a wrapped one.
 const INDENT: usize = 2;

@@ -1,5 +1,9 @@
 //! The Now view: the current song with its cover and its waveform, what comes next, and what happened lately.
 
+use jam_audio::PlayerState;
+use jam_listener::print::live::{LiveStatus, upgrade_advice, what_follows};
+use jam_listener::print::playing::Caption;
+use jam_listener::print::{episodes, text};
 use jam_proto::event::Entry;
 use jam_proto::live::Live;
 use jam_proto::playing::Sound;
@@ -11,11 +15,7 @@ use ratatui::widgets::{Sparkline, SparklineBar};
 use super::canvas::{Canvas, joined, take_left, take_right, take_top};
 use super::cover;
 use super::table::{Column, Table};
-use crate::audio::PlayerState;
-use crate::join::tui::model::{Model, Target};
-use crate::print::live::{LiveStatus, upgrade_advice, what_follows};
-use crate::print::playing::Caption;
-use crate::print::{episodes, text};
+use crate::tui::model::{Model, Target};
 
 /// The least size of a view that has a cover, and space between its parts.
 const WITH_COVER: (u16, u16) = (56, 14);

@@ -1,5 +1,7 @@
 //! The whole order under the headings of its sections: as the Queue view, and as what comes next in the Now view.
 
+use jam_listener::print::playing::queue_waits_for;
+use jam_listener::print::{rows, text};
 use jam_proto::room::Room;
 use jam_proto::time::Flicks;
 use jam_proto::wire::v1::OrderRow;
@@ -9,13 +11,11 @@ use ratatui::style::Style;
 use super::canvas::{Canvas, joined, take_top};
 use super::queue::{WITH_REMARKS, WITH_RIGHTS, empty, undo_hint};
 use super::table::{Column, Table, WITH_HEADINGS};
-use crate::join::order::{LIST, OrderWindow, REQUEST};
-use crate::join::tui::action::Action;
-use crate::join::tui::model::{Model, Target};
-use crate::join::tui::order::song_name;
-use crate::join::tui::rights;
-use crate::print::playing::queue_waits_for;
-use crate::print::{rows, text};
+use crate::order::{LIST, OrderWindow, REQUEST};
+use crate::tui::action::Action;
+use crate::tui::model::{Model, Target};
+use crate::tui::order::song_name;
+use crate::tui::rights;
 
 pub(super) fn draw(
     canvas: &mut Canvas,

@@ -1,5 +1,6 @@
 //! Pages that cover the screen: the keys, what a command has printed, and an invite.
 
+use jam_listener::print::text;
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use ratatui::layout::{Margin, Rect};
@@ -8,10 +9,9 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Paragraph, Wrap};
 
 use super::canvas::{Canvas, columns, take_bottom, take_left, take_top};
-use crate::join::tui::action::{Binding, GROUPS};
-use crate::join::tui::model::{Model, Overlay, Page};
-use crate::join::tui::theme::Depth;
-use crate::print::text;
+use crate::tui::action::{Binding, GROUPS};
+use crate::tui::model::{Model, Overlay, Page};
+use crate::tui::theme::Depth;
 
 /// Columns of the help: for the keys of an action, and for those with what it does.
 const KEYS_WIDTH: usize = 15;

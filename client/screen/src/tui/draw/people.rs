@@ -1,5 +1,7 @@
 //! The People view: who is here, as what, and how well in step.
 
+use jam_listener::print::speakers::one_each;
+use jam_listener::print::text;
 use jam_proto::quality::Quality;
 use jam_proto::room::Room;
 use ratatui::layout::Rect;
@@ -7,11 +9,9 @@ use ratatui::style::Style;
 
 use super::canvas::{Canvas, joined};
 use super::table::{Column, Table};
-use crate::join::tui::model::Model;
-use crate::join::tui::people::Person;
-use crate::join::tui::rights;
-use crate::print::speakers::one_each;
-use crate::print::text;
+use crate::tui::model::Model;
+use crate::tui::people::Person;
+use crate::tui::rights;
 
 /// The least rows of a view that spends one on the user's rights.
 const WITH_RIGHTS: u16 = 12;

@@ -1,5 +1,6 @@
 //! The Queue view: all entries, and what the user may do with them.
 
+use jam_listener::print::text;
 use jam_proto::event::Entry;
 use jam_proto::room::Room;
 use jam_proto::time::Flicks;
@@ -8,10 +9,9 @@ use ratatui::style::Style;
 
 use super::canvas::{Canvas, joined, take_top};
 use super::table::{Column, Table};
-use crate::join::tui::action::Action;
-use crate::join::tui::model::Model;
-use crate::join::tui::rights;
-use crate::print::text;
+use crate::tui::action::Action;
+use crate::tui::model::Model;
+use crate::tui::rights;
 
 /// The least rows of a view that spends one on the user's rights.
 pub(super) const WITH_RIGHTS: u16 = 12;

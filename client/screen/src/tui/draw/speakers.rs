@@ -1,13 +1,13 @@
 //! The speaker picker.
 
+use jam_listener::print::speakers;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::canvas::{Canvas, joined};
 use super::table::{Column, Table};
-use crate::join::tui::action::Action;
-use crate::join::tui::model::Model;
-use crate::print::speakers;
+use crate::tui::action::Action;
+use crate::tui::model::Model;
 
 const COLUMNS: [Column; 3] =
     [Column::shares("name", 1), Column::shares("state", 1), Column::fixed("volume", 6).right()];

@@ -4,8 +4,8 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::canvas::{Canvas, take_left, take_top};
-use crate::join::tui::cursor::Cursor;
-use crate::join::tui::model::Target;
+use crate::tui::cursor::Cursor;
+use crate::tui::model::Target;
 
 /// A list with fewer rows than this needs them all for its content.
 pub(super) const WITH_HEADINGS: u16 = 9;

@@ -7,8 +7,8 @@ use jam_proto::order::List;
 use jam_proto::wire::v1::{QueueRequest, Row};
 
 use super::{Content, Item, Library, Picker};
-use crate::join::tui::collection::{Collection, Line};
-use crate::join::tui::shelf::{PAGE_ROWS, PageRequest, Shelf, ShelfPage};
+use crate::tui::collection::{Collection, Line};
+use crate::tui::shelf::{PAGE_ROWS, PageRequest, Shelf, ShelfPage};
 
 /// An open shelf.
 pub(super) struct Level {

@@ -6,13 +6,13 @@ use jam_proto::command::Command;
 use jam_proto::ids::{EntryId, TrackId};
 
 use super::{Effect, Model, Page};
-use crate::join::tui::action::{Action, Motion, Shift, View};
-use crate::join::tui::cursor::moved;
-use crate::join::tui::edits::{Edit, PENDING_MAX};
-use crate::join::tui::library::Content;
-use crate::join::tui::messages::Tone;
-use crate::join::tui::recommended::Recommended;
-use crate::join::tui::shelf::Shelf;
+use crate::tui::action::{Action, Motion, Shift, View};
+use crate::tui::cursor::moved;
+use crate::tui::edits::{Edit, PENDING_MAX};
+use crate::tui::library::Content;
+use crate::tui::messages::Tone;
+use crate::tui::recommended::Recommended;
+use crate::tui::shelf::Shelf;
 
 /// Lines that an overlay scrolls by a page.
 const PAGE_LINES: usize = 10;

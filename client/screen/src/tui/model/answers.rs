@@ -1,19 +1,19 @@
 //! What the model makes of answers: to its edits, to its commands, and to what it has asked for.
 
+use jam_listener::error::Failure;
+use jam_listener::print::output::UNCHANGED;
+use jam_listener::print::playing::name;
+use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::playing::Sound;
 use jam_proto::wire::v1::SubmitReply;
 
 use super::{Model, Page};
-use crate::error::Failure;
-use crate::join::tui::action::View;
-use crate::join::tui::fetches::Fetched;
-use crate::join::tui::jobs::{Ended, Purpose};
-use crate::join::tui::messages::Tone;
-use crate::print::output::UNCHANGED;
-use crate::print::playing::name;
-use crate::print::text;
+use crate::tui::action::View;
+use crate::tui::fetches::Fetched;
+use crate::tui::jobs::{Ended, Purpose};
+use crate::tui::messages::Tone;
 
 impl Model {
     /// Takes the outcome of the edit that was sent. Its event tells the user that it is done.

@@ -1,5 +1,8 @@
 //! Edits of what sounds, by keys and by the desktop. Each names the song that the screen shows.
 
+use jam_listener::listener::reaction::id_meant_by_skip;
+use jam_listener::options::SeekTo;
+use jam_listener::print::live::LiveStatus;
 use jam_proto::command::Command;
 use jam_proto::event::Repeat;
 use jam_proto::ids::EntryId;
@@ -8,18 +11,15 @@ use jam_proto::room::Room;
 use jam_proto::time::Flicks;
 
 use super::Model;
-use crate::join::keys::STEP_SECS;
-use crate::join::tui::action::{Action, Control};
-use crate::join::tui::desktop::{DesktopState, Request};
-use crate::join::tui::edits::Edit;
-use crate::join::tui::messages::Tone;
-use crate::join::tui::order::changes::{Call, Change};
-use crate::join::tui::order::song_name;
-use crate::join::tui::rights::{self, ANOTHERS};
-use crate::join::volume::Volume;
-use crate::listener::reaction::id_meant_by_skip;
-use crate::options::SeekTo;
-use crate::print::live::LiveStatus;
+use crate::keys::STEP_SECS;
+use crate::tui::action::{Action, Control};
+use crate::tui::desktop::{DesktopState, Request};
+use crate::tui::edits::Edit;
+use crate::tui::messages::Tone;
+use crate::tui::order::changes::{Call, Change};
+use crate::tui::order::song_name;
+use crate::tui::rights::{self, ANOTHERS};
+use crate::volume::Volume;
 
 const DRY: &str = "no song is current; add one first";
 

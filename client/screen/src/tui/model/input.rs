@@ -1,15 +1,15 @@
 //! Where an event of the terminal goes: into the prompt, to an overlay, or to the action of its key.
 
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyEventKind};
+use jam_listener::print::text;
 use tui_input::Input;
 use tui_input::backend::crossterm::EventHandler;
 
 use super::{Effect, Model, Overlay, Page, Prompt};
-use crate::join::Asked;
-use crate::join::tui::action::{Action, Motion, View};
-use crate::join::tui::keymap::{self, INTERRUPT};
-use crate::join::tui::messages::Tone;
-use crate::print::text;
+use crate::commands::Asked;
+use crate::tui::action::{Action, Motion, View};
+use crate::tui::keymap::{self, INTERRUPT};
+use crate::tui::messages::Tone;
 
 /// Characters of a command: enough for the paths of an album.
 const COMMAND_CHARS_MAX: usize = 16_384;

@@ -1,12 +1,12 @@
 //! The mouse: clicks on what the last frame showed, the wheel, and dragging a song within the queue.
 
 use crossterm::event::{MouseButton, MouseEvent, MouseEventKind};
+use jam_listener::options::SeekTo;
 use ratatui::layout::{Position, Rect};
 
 use super::{Model, Target};
-use crate::join::tui::action::{Motion, View};
-use crate::join::tui::edits::Edit;
-use crate::options::SeekTo;
+use crate::tui::action::{Motion, View};
+use crate::tui::edits::Edit;
 
 /// Rows for one notch of the wheel, as most desktops have it.
 const WHEEL_ROWS: usize = 3;

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use jam_listener::error::Failure;
+use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
@@ -9,15 +11,13 @@ use jam_proto::wire::v1::{OrderRow, Row};
 
 use super::Model;
 use super::actions::HIDDEN_NEIGHBOURS;
-use crate::error::Failure;
-use crate::join::order::{LIST, OrderWindow, REQUEST};
-use crate::join::tui::action::{Action, Control, Shift, View};
-use crate::join::tui::edits::{CURRENT_STAYS, Edit, PENDING_MAX};
-use crate::join::tui::messages::Tone;
-use crate::join::tui::order::changes::{Call, Change, Outcome};
-use crate::join::tui::order::song_name;
-use crate::join::tui::rights::ANOTHERS;
-use crate::print::text;
+use crate::order::{LIST, OrderWindow, REQUEST};
+use crate::tui::action::{Action, Control, Shift, View};
+use crate::tui::edits::{CURRENT_STAYS, Edit, PENDING_MAX};
+use crate::tui::messages::Tone;
+use crate::tui::order::changes::{Call, Change, Outcome};
+use crate::tui::order::song_name;
+use crate::tui::rights::ANOTHERS;
 
 /// More keys than this come from one that is held down, and are dropped.
 const WAITING_KEYS_MAX: usize = 16;

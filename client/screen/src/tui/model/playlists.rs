@@ -6,11 +6,11 @@ use jam_proto::playlists::LIKES;
 use tui_input::Input;
 
 use super::{Model, Prompt};
-use crate::join::tui::action::{Action, Shift, View};
-use crate::join::tui::collection::Collection;
-use crate::join::tui::library::Content;
-use crate::join::tui::messages::Tone;
-use crate::join::tui::shelf::Shelf;
+use crate::tui::action::{Action, Shift, View};
+use crate::tui::collection::Collection;
+use crate::tui::library::Content;
+use crate::tui::messages::Tone;
+use crate::tui::shelf::Shelf;
 
 const ADD: &str = "playlist add ";
 

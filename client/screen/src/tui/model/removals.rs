@@ -1,5 +1,6 @@
 //! The keys that remove songs from the queue. Adding a song again would make it the user's, so the nodes restore it if they can.
 
+use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
@@ -7,12 +8,11 @@ use jam_proto::order::RowId;
 use jam_proto::wire::v1::OrderRow;
 
 use super::Model;
-use crate::join::order::{OrderWindow, REQUEST};
-use crate::join::tui::edits::{Edit, PENDING_MAX};
-use crate::join::tui::messages::Tone;
-use crate::join::tui::order::changes::{Call, Change};
-use crate::join::tui::rights::ANOTHERS;
-use crate::print::text;
+use crate::order::{OrderWindow, REQUEST};
+use crate::tui::edits::{Edit, PENDING_MAX};
+use crate::tui::messages::Tone;
+use crate::tui::order::changes::{Call, Change};
+use crate::tui::rights::ANOTHERS;
 
 const REMOVE: Command = Command::Remove { entry: ANOTHERS };
 

@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
+use jam_listener::print::text;
 use jam_proto::command::Command;
 use jam_proto::event::{Entry, Event, EventKind};
 use jam_proto::ids::EntryId;
 use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 
-use crate::join::JobKind;
-use crate::join::order::{LIST, OrderWindow};
-use crate::join::tui::order::changes::{Call, Change};
-use crate::join::tui::order::moves::back_ahead_of;
-use crate::join::tui::order::song_name;
-use crate::print::text;
+use crate::commands::JobKind;
+use crate::order::{LIST, OrderWindow};
+use crate::tui::order::changes::{Call, Change};
+use crate::tui::order::moves::back_ahead_of;
+use crate::tui::order::song_name;
 
 /// A command that changes something, and the room when it began.
 pub(super) struct Typed {

@@ -7,11 +7,11 @@ use jam_proto::event::{Event, EventKind};
 
 use super::typed::{Reversal, Typed};
 use super::{Effect, Model};
-use crate::join::order::OrderWindow;
-use crate::join::tui::edits::{Edit, STILL_PENDING};
-use crate::join::tui::messages::Tone;
-use crate::join::tui::order::changes::{Call, Change};
-use crate::join::{Job, JobKind};
+use crate::commands::{Job, JobKind};
+use crate::order::OrderWindow;
+use crate::tui::edits::{Edit, STILL_PENDING};
+use crate::tui::messages::Tone;
+use crate::tui::order::changes::{Call, Change};
 
 const ELSEWHERE: &str = "the room was last changed in your name from outside this screen";
 const UNKNOWN_LIST: &str = "the list may have been started before that command";
@@ -186,7 +186,7 @@ impl Model {
         self.forget_other_undo();
     }
 
-    /// [`Edits`](crate::join::tui::edits::Edits) replaces its own undo, and keeps it for a key that is held down.
+    /// [`Edits`](crate::tui::edits::Edits) replaces its own undo, and keeps it for a key that is held down.
     fn forget_other_undo(&mut self) {
         self.changes.undo.clear();
         self.changes.pending.iter_mut().for_each(|change| change.undo.clear());

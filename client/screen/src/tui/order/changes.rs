@@ -5,19 +5,19 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use jam_listener::error::Failure;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::print::text;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::order_client::OrderClient;
 use jam_proto::wire::v1::{EditOrderRequest, Preparation, QueueReply, QueueRequest};
 use tokio::sync::watch;
 
-use crate::error::Failure;
-use crate::join::order::playing_from;
-use crate::net::connection::ClusterConnection;
-use crate::print::text;
+use crate::order::playing_from;
 
 /// What a node is asked. A row is named by its id or by its entry number.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::join::tui) enum Call {
+pub(in crate::tui) enum Call {
     Play(String),
     Remove(String),
     RemoveGroup(String),
@@ -48,7 +48,7 @@ pub(in crate::join::tui) enum Call {
 }
 
 #[derive(Clone, Debug)]
-pub(in crate::join::tui) struct Change {
+pub(in crate::tui) struct Change {
     pub call: Call,
     /// The song or album, for messages.
     pub subject: String,
@@ -59,13 +59,13 @@ pub(in crate::join::tui) struct Change {
 }
 
 /// What came of a change.
-pub(in crate::join::tui) struct Outcome {
+pub(in crate::tui) struct Outcome {
     pub revision: u64,
     pub words: String,
 }
 
 #[derive(Default)]
-pub(in crate::join::tui) struct Changes {
+pub(in crate::tui) struct Changes {
     /// The first is being sent.
     pub pending: VecDeque<Change>,
     /// Takes back the changes of the last key, from its end on.
@@ -144,7 +144,7 @@ impl Change {
 
 /// Sends a change, with retries that are applied once.
 #[derive(Clone)]
-pub(in crate::join::tui) struct Sender {
+pub(in crate::tui) struct Sender {
     pub cluster: ClusterConnection,
     pub room: String,
     pub user: String,

@@ -4,8 +4,8 @@ use jam_proto::wire::v1::OrderRow;
 
 use super::changes::{Call, Change};
 use super::{OrderList, song_name};
-use crate::join::order::{LIST, OrderWindow, REQUEST};
-use crate::join::tui::action::Shift;
+use crate::order::{LIST, OrderWindow, REQUEST};
+use crate::tui::action::Shift;
 
 impl OrderList {
     /// The last row goes first, so an undo brings them back in their order. Below feature level 14 it requests them again, and with
@@ -97,7 +97,7 @@ fn return_to_list(row: &OrderRow, window: &OrderWindow) -> Option<Call> {
 }
 
 /// Undoes the move of a row, which is as it was before that.
-pub(in crate::join::tui) fn back_ahead_of(row: &OrderRow, next: Option<&OrderRow>) -> Call {
+pub(in crate::tui) fn back_ahead_of(row: &OrderRow, next: Option<&OrderRow>) -> Call {
     match ahead_of(row, next) {
         Call::Move { row: id, before } if row.sorted => Call::MoveBack { row: id, before },
         call => call,

@@ -1,5 +1,6 @@
 //! Edits from the key to their outcome, and back by undo.
 
+use jam_listener::error::Failure;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
@@ -8,7 +9,6 @@ use jam_proto::rules::{MemberChange, Role};
 use super::super::fetches::Fetched;
 use super::super::library::Item;
 use super::{Scene, song};
-use crate::error::Failure;
 
 /// The Queue view of five songs, with the cursor on the second one.
 fn scene() -> Scene {

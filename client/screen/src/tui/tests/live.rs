@@ -1,9 +1,9 @@
 //! The screen and its keys while live sound takes the place of the current song.
 
 use super::Scene;
-use crate::join::tui::action::Control;
-use crate::join::tui::desktop::Request;
-use crate::print::live::tests::{STREAM, start_station};
+use crate::live_room::{STREAM, start_station};
+use crate::tui::action::Control;
+use crate::tui::desktop::Request;
 
 fn with_station() -> Scene {
     let mut scene = Scene::new(&["Waiting"]);

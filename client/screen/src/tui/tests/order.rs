@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crossterm::event::{Event, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use expect_test::expect_file;
+use jam_listener::error::Failure;
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::EntryId;
@@ -13,8 +14,7 @@ use jam_proto::wire::v1::{OrderPage, OrderRow, PlayingList, Row};
 use super::super::desktop::Request;
 use super::super::order::changes::{Call, Outcome};
 use super::{Scene, song};
-use crate::error::Failure;
-use crate::join::order::OrderWindow;
+use crate::order::OrderWindow;
 
 const SONGS: usize = 100_000;
 

@@ -11,7 +11,7 @@ use super::super::model::Effect;
 use super::super::order::changes::Call;
 use super::order::{accept, read_with, scene as ordered};
 use super::{Scene, song};
-use crate::join::order::OrderWindow;
+use crate::order::OrderWindow;
 
 /// Ann has moved B behind C.
 fn after_a_move() -> Scene {

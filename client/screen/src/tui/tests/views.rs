@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crossterm::event::{Event, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use expect_test::expect_file;
+use jam_listener::net::news::News;
 use jam_proto::command::Command;
 use jam_proto::ids::EntryId;
 use jam_proto::rules::{MemberChange, Role};
@@ -16,7 +17,6 @@ use super::super::jobs::{Ended, Purpose, Upload};
 use super::super::library::Item;
 use super::super::model::Target;
 use super::{Scene, song};
-use crate::net::news::News;
 
 const SIZES: [(u16, u16); 3] = [(40, 12), (80, 24), (200, 50)];
 const TITLES: [&str; 6] = [

@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use jam_files::layout::{self, Implied};
 use jam_files::names;
+use jam_listener::error::Failure;
+use jam_listener::songs::order::Plan;
 use jam_media::{Details, Limits};
 use jam_proto::loudness::Gain;
 use jam_proto::time::Flicks;
@@ -17,8 +19,6 @@ use tokio::time::Instant;
 use super::{Adding, Ready, Song};
 use crate::common::add_items::AddItems;
 use crate::common::view::View;
-use crate::error::Failure;
-use crate::songs::order::Plan;
 
 /// For an album that plays at once. It is enough to learn that the cluster has all of its songs.
 const PATIENCE_MIN: Duration = Duration::from_secs(1);

@@ -1,5 +1,7 @@
 //! A file that is a song of the library is copied by its node, and then queued as an upload is.
 
+use jam_listener::error::Failure;
+use jam_listener::songs::upload::{Stage, Uploaded, known};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::TrackId;
 use jam_proto::wire::v1::PrepareRequest;
@@ -7,8 +9,6 @@ use jam_proto::wire::v1::library_client::LibraryClient;
 
 use super::Adding;
 use crate::common::progress::SongBar;
-use crate::error::Failure;
-use crate::songs::upload::{Stage, Uploaded, known};
 
 impl Adding<'_> {
     /// Returns when a majority of the nodes has the song at this index of the plan.

@@ -5,6 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use jam_fetch::{Fetcher, Request, Response, Url, address};
+use jam_listener::error::Failure;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::text;
+use jam_listener::songs::order::Plan;
+use jam_listener::songs::playlist;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::limits::SONG_BYTES_MAX;
 use jam_world::World;
@@ -14,12 +20,6 @@ use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
 use crate::common::locations::item_at;
-use crate::error::Failure;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::text;
-use crate::songs::order::Plan;
-use crate::songs::playlist;
 
 /// As for an episode.
 const TIME_MAX: Duration = Duration::from_secs(30 * 60);

@@ -1,15 +1,15 @@
 //! Queues the songs that the cluster holds, and prints them in the order in which they play.
 
+use jam_listener::error::Failure;
+use jam_listener::print::text;
+use jam_listener::songs::order::Plan;
+use jam_listener::songs::upload::Uploaded;
 use jam_proto::ids::TrackId;
 use jam_proto::wire::v1::QueueReply;
 use serde_json::{Value, json};
 
 use super::{Adding, Song};
 use crate::common::room_library;
-use crate::error::Failure;
-use crate::print::text;
-use crate::songs::order::Plan;
-use crate::songs::upload::Uploaded;
 
 /// A song with an entry.
 pub(super) enum Queued {

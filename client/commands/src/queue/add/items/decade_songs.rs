@@ -1,5 +1,10 @@
 //! Plays or requests the songs of a decade.
 
+use jam_listener::error::Failure;
+use jam_listener::options::Options;
+use jam_listener::options::target::Target;
+use jam_listener::print::output::Output;
+use jam_listener::print::rows;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::Selection;
 use jam_proto::wire::v1::{Arrangement, ListRequest, Listing, QueueRequest};
@@ -10,11 +15,6 @@ use crate::common::decade::Decade;
 use crate::common::once::RequestId;
 use crate::common::order::show::tell_wait;
 use crate::common::room_library;
-use crate::error::Failure;
-use crate::options::Options;
-use crate::options::target::Target;
-use crate::print::output::Output;
-use crate::print::rows;
 
 /// The songs of a decade, in the library or of one genre or artist.
 pub(super) struct DecadeSongs {

@@ -60,7 +60,8 @@ impl NodeDirectory {
     }
 
     /// Resolves at the first change of the home node after this call.
-    pub(crate) fn home_changed(&self) -> impl Future<Output = ()> + use<> {
+    #[doc(hidden)]
+    pub fn home_changed(&self) -> impl Future<Output = ()> + use<> {
         let mut home = self.home.subscribe();
         async move {
             let _ = home.changed().await;

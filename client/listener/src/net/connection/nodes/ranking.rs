@@ -24,16 +24,16 @@ pub(crate) enum Fit {
 
 /// What is known of one address.
 #[derive(Clone, Debug)]
-pub(crate) struct Ranked {
+pub struct Ranked {
     pub address: Address,
     /// 0: not known.
     pub id: u64,
-    pub fit: Fit,
+    pub(crate) fit: Fit,
     pub is_shunned: bool,
 }
 
 impl Ranked {
-    pub fn is_edge(&self) -> bool {
+    pub(crate) fn is_edge(&self) -> bool {
         place::is_edge(self.id)
     }
 
