@@ -232,7 +232,7 @@ fn every_command_of_jam_is_in_exactly_one_group() {
     let mut accepted: Vec<&str> = pages.filter(|name| *name != "help").collect();
     listed.sort_unstable();
     accepted.sort_unstable();
-    assert_eq!(listed, accepted, "add each command to GROUPS in the client's cli/help.rs");
+    assert_eq!(listed, accepted, "the help misreads the table in client/src/commands.rs");
     let skip = section(&help, "Playback commands:").find(|line| line.starts_with("  skip "));
     assert!(skip.is_some_and(|line| line.ends_with("[alias: next]")), "{help}");
     assert!(help.contains("`jamd --help`"), "{help}");
