@@ -24,7 +24,7 @@
 //! | `playlists` | Playlists, likes and follows |
 //! | `plays` | What people have heard |
 //! | `podcasts` | Podcasts and audiobooks |
-//! | `recommendations` | Similar songs, radios and mixes |
+//! | `radio` | Similar songs, radios and mixes |
 //! | `schedules` | What a room's owner sets up in advance |
 //! | `scrobbling` | ListenBrainz and Last.fm |
 //! | `shell` | Completions and manual pages |
@@ -45,7 +45,7 @@ pub mod playlists;
 pub mod plays;
 pub mod podcasts;
 pub mod queue;
-pub mod recommendations;
+pub mod radio;
 pub mod rooms;
 pub mod schedules;
 pub mod scrobbling;

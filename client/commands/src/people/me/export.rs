@@ -13,7 +13,7 @@ use crate::people::account::me;
 use crate::people::calls::person_json;
 use crate::people::devices::device_json;
 use crate::people::{app_passwords, invites};
-use crate::{playlists, plays, podcasts, recommendations};
+use crate::{playlists, plays, podcasts, radio};
 
 /// A part has up to 10,000 plays, and the tags of each may have 16 KiB.
 const PART_BYTES_MAX: usize = 256 << 20;
@@ -72,7 +72,7 @@ async fn export_from_older_node(options: &Options) -> Result<(), Failure> {
         json!({"room": room.room, "name": room.name, "created": room.created, "added": room.added, "last_action": room.last_action})
     });
     all["rooms"] = rooms.collect();
-    recommendations::add_to_export(options, &mut all).await?;
+    radio::add_to_export(options, &mut all).await?;
     playlists::add_to_export(options, &mut all).await?;
     regions::add_to_export(options, &mut all).await?;
     Box::pin(podcasts::add_to_export(options, &mut all)).await?;

@@ -1,8 +1,8 @@
 //! The commands that recommend music.
 
 pub mod mix;
-pub mod radio;
 pub mod similar;
+pub mod switch;
 
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
