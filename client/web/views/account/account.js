@@ -12,13 +12,13 @@ import { ask, field, setting, toggle } from '../../ui/forms.js';
 import { attempt, confirm, toast } from '../../ui/overlays.js';
 import { download, showLink } from '../../ui/share.js';
 import { later } from '../../ui/states.js';
+import { appPasswords } from '../app-passwords/app-passwords.js';
 import { lazy } from '../lazy.js';
 import { showShortcuts } from '../player/shortcuts.js';
 import { inviteList } from '../room/invite.js';
-import { appPasswords } from '../app-passwords/app-passwords.js';
-import { loginMethods } from './methods.js';
 import { scrobbling } from '../scrobbling/scrobbling.js';
 import { chooseSpeakers, shareWithInvite } from '../speakers/speaker-shares.js';
+import { loginMethods } from './methods.js';
 
 const LINK_DAYS = 7;
 

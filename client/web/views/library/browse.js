@@ -6,14 +6,14 @@ import { catalog } from '../../state/catalog.js';
 import { button, chips, h, heading, iconButton, link } from '../../ui/dom.js';
 import { capital } from '../../ui/format.js';
 import { empty } from '../../ui/states.js';
+import { newPlaylist } from '../playlists/collect.js';
+import { newSmartPlaylist } from '../playlists/rule-editor.js';
+import { recentlyDeleted } from '../playlists/trash.js';
 import { chooseForLibrary } from '../room/uploads.js';
 import { scanNotice } from '../server/scan.js';
 import { ArrangedList } from './arranged-list.js';
 import { arrangePlaylists } from './arrangement.js';
 import { loadRows } from './bulk.js';
-import { newPlaylist } from '../playlists/collect.js';
-import { newSmartPlaylist } from '../playlists/rule-editor.js';
-import { recentlyDeleted } from '../playlists/trash.js';
 
 /** @import {Row, Source} from '../../types.js' */
 

@@ -6,8 +6,8 @@ import { cover } from '../../ui/cover.js';
 import { button, h, iconButton, lines, link } from '../../ui/dom.js';
 import { counted, duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
-import { isDescending } from './arrangement.js';
 import { stars } from '../playlists/ratings.js';
+import { isDescending } from './arrangement.js';
 import { artistLinks, openMenu, pathOf, rowOf } from './rows.js';
 
 /** @import {ListedRow} from '../../types.js' */

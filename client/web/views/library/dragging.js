@@ -5,8 +5,8 @@ import { h } from '../../ui/dom.js';
 import { SLOP_PX, track } from '../../ui/drag.js';
 import { counted } from '../../ui/format.js';
 import { attempt } from '../../ui/overlays.js';
-import { likeSongs, queueSongs } from './bulk.js';
 import { addToPlaylist } from '../playlists/collect.js';
+import { likeSongs, queueSongs } from './bulk.js';
 import { positionOf } from './positions.js';
 import { selection } from './selection.js';
 

@@ -17,9 +17,9 @@ import { icon } from '../../ui/icons.js';
 import { later } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 import { wishTile } from '../party/wishes.js';
+import { likeButton } from '../playlists/likes.js';
 import { startedTiles } from '../podcasts/started.js';
 import { popular } from '../social/popular.js';
-import { likeButton } from '../playlists/likes.js';
 import { mixShelf } from './mix-shelf.js';
 import { openMenu, pathOf, shelf } from './rows.js';
 

@@ -14,11 +14,11 @@ import { counted, duration } from '../../ui/format.js';
 import { icon } from '../../ui/icons.js';
 import { toast } from '../../ui/overlays.js';
 import { empty, later } from '../../ui/states.js';
-import { showProfile } from './artist.js';
 import { likeButton } from '../playlists/likes.js';
 import { stars } from '../playlists/ratings.js';
-import { openMenu, pathOf, shelf, songRow } from './rows.js';
 import { radioButton, similarPreview } from '../radio/similar.js';
+import { showProfile } from './artist.js';
+import { openMenu, pathOf, shelf, songRow } from './rows.js';
 import { songsOf, topSongs } from './songs.js';
 
 /** @import {ArrangedList} from './arranged-list.js' */

@@ -13,12 +13,12 @@ import { menu } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { editRegions } from '../account/regions.js';
 import { lazy } from '../lazy.js';
-import { deleteUploadsItem, uploadsIn } from '../room/delete-upload.js';
 import { choosePlaylist } from '../playlists/collect.js';
-import { showDetails } from './details.js';
 import { isLiked, setLiked } from '../playlists/likes.js';
-import { positionOf } from './positions.js';
 import { stars } from '../playlists/ratings.js';
+import { deleteUploadsItem, uploadsIn } from '../room/delete-upload.js';
+import { showDetails } from './details.js';
+import { positionOf } from './positions.js';
 import { pathOf } from './rows.js';
 import { selection } from './selection.js';
 

@@ -7,9 +7,9 @@ import { fill, h, iconButton, write } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { attempt, menu, toast } from '../../ui/overlays.js';
 import { enter } from '../../ui/roving.js';
+import { choosePlaylist } from '../playlists/collect.js';
 import { deleteUploadsItem } from '../room/delete-upload.js';
 import { likeSongs, queueSongs, SONGS_MAX } from './bulk.js';
-import { choosePlaylist } from '../playlists/collect.js';
 import { lengthOf, positionOf, rowAt } from './positions.js';
 
 /** @import {ListedRow} from '../../types.js' */

@@ -7,12 +7,12 @@ import { counted } from '../../ui/format.js';
 import { ask, field, select, setting } from '../../ui/forms.js';
 import { icon } from '../../ui/icons.js';
 import { attempt } from '../../ui/overlays.js';
+import { saveAsSmartPlaylist } from '../playlists/rule-editor.js';
+import { hasRulesFor } from '../playlists/rules.js';
 import { activeFilters, countFilters, isDescending, NO_FILTERS, ORDERS, YEAR_MAX } from './arrangement.js';
 import { loadRows } from './bulk.js';
 import { columnHeads } from './columns.js';
 import { focusRow } from './positions.js';
-import { saveAsSmartPlaylist } from '../playlists/rule-editor.js';
-import { hasRulesFor } from '../playlists/rules.js';
 
 /** @import {ArrangedList} from './arranged-list.js' */
 

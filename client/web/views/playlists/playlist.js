@@ -9,15 +9,15 @@ import { ask, field, select } from '../../ui/forms.js';
 import { confirm, toast } from '../../ui/overlays.js';
 import { showLink } from '../../ui/share.js';
 import { empty } from '../../ui/states.js';
-import { inviteToPlaylist, stopEditing } from '../social/invite.js';
-import { personLink } from '../social/person.js';
 import { ArrangedList } from '../library/arranged-list.js';
 import { PAGE_ROWS } from '../library/bulk.js';
 import { hero } from '../library/item.js';
-import { likeButton, setLikes } from './likes.js';
 import { openMenu, pathOf } from '../library/rows.js';
-import { editRules } from './rule-editor.js';
 import { removers } from '../library/selection.js';
+import { inviteToPlaylist, stopEditing } from '../social/invite.js';
+import { personLink } from '../social/person.js';
+import { likeButton, setLikes } from './likes.js';
+import { editRules } from './rule-editor.js';
 import { deletePlaylist } from './trash.js';
 
 /** @import {ListedRow, Playlist} from '../../types.js' */
