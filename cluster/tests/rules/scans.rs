@@ -159,6 +159,16 @@ async fn a_file_that_is_gone_is_looked_for_everywhere_and_keeps_its_id() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_folder_that_is_named_like_a_companion_file_is_noticed() {
+    let library = Library::start(&[]).await;
+    library.expect_scan(3, 1, |music| music.put("A/Set.FLAC.24bit/6.wav", 6, "")).await;
+    library.expect_scan(FOLDERS + 1, 1, |music| music.rename("A/Set.FLAC.24bit", "C/Set")).await;
+
+    let status = library.status().await;
+    assert_eq!((status.items, status.missing), (6, 0));
+}
+
+#[tokio::test(start_paused = true)]
 async fn everything_is_listed_after_reports_were_lost() {
     let library = Library::start(&[]).await;
     let overflow = |music: &Music| {

@@ -116,14 +116,15 @@ impl FolderWatches {
     /// Whether an entry whose name `matters` may have changed since the last call. Does not block.
     pub fn take_changes(&self, matters: fn(&OsStr) -> bool) -> bool {
         let mut has_changed = false;
-        let is_complete = self.take_events(|_, name| has_changed |= name.is_none_or(matters));
+        let is_complete = self.take_events(|_, name, _| has_changed |= name.is_none_or(matters));
         has_changed || !is_complete
     }
 
-    /// Passes the watch and the entry's name of each change since the last call to `report`.
-    /// Without a name, the folder itself has changed. False: some were lost. Does not block.
+    /// Passes each change since the last call to `report`: the watch, the entry's name, and whether
+    /// the entry is a folder. Without a name, the watched folder itself has changed. Returns false
+    /// if some were lost. Does not block.
     #[doc(hidden)]
-    pub fn take_events(&self, mut report: impl FnMut(i32, Option<&OsStr>)) -> bool {
+    pub fn take_events(&self, mut report: impl FnMut(i32, Option<&OsStr>, bool)) -> bool {
         /// The default length of the kernel's queue. A busy writer must not keep the caller here.
         const EVENTS_MAX: usize = 16_384;
         let mut buffer = [MaybeUninit::<u8>::uninit(); 4096];
@@ -135,7 +136,7 @@ impl FolderWatches {
                 is_complete = false;
             } else {
                 let name = event.file_name().map(|name| OsStr::from_bytes(name.to_bytes()));
-                report(event.wd(), name);
+                report(event.wd(), name, event.events().contains(ReadFlags::ISDIR));
             }
         }
         false

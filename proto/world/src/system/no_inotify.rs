@@ -32,7 +32,7 @@ impl FolderWatches {
 
     /// As on Linux.
     #[doc(hidden)]
-    pub fn take_events(&self, _report: impl FnMut(i32, Option<&OsStr>)) -> bool {
+    pub fn take_events(&self, _report: impl FnMut(i32, Option<&OsStr>, bool)) -> bool {
         match self.0 {}
     }
 }

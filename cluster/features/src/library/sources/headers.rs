@@ -91,7 +91,7 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries,
     let mut songs = entries(root, source, file, tracks).map_err(|refusal| match refusal {
         Refusal::Unreadable(_) => failed(&file.path, refusal.to_string()),
         Refusal::TooLong { .. } => settled(Some(format!("{refusal}; {SPLIT_ADVICE}"))),
-        // ffmpeg may be installed by the next scan.
+        // ffmpeg may be installed by the next scan of this folder.
         _ if convert::Convertible::of(&refusal).is_some() => {
             Skip::Refused(Unindexed { stamp: None, reason: Some(convert::explain(&refusal)) })
         }

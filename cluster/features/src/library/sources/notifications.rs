@@ -109,12 +109,14 @@ impl Notifications {
     fn take_reports(&self, watches: &FolderWatches) -> Option<Scope> {
         let folders = lock(&self.folders);
         let mut paths = BTreeSet::new();
-        let is_complete = watches.take_events(|watch, name| {
+        let is_complete = watches.take_events(|watch, name, is_folder| {
+            // A scan enters a folder even if it is named like a companion, as `Album.FLAC.24bit` is.
+            let is_scanned = |name| if is_folder { !names::is_litter(name) } else { matters(name) };
+            if !name.is_none_or(is_scanned) {
+                return;
+            }
             for folder in folders.get(&watch).into_iter().flatten() {
-                match name {
-                    Some(name) => paths.extend(matters(name).then(|| folder.join(name))),
-                    None => paths.extend([folder.clone()]),
-                }
+                paths.insert(name.map_or_else(|| folder.clone(), |name| folder.join(name)));
             }
         });
 
