@@ -64,7 +64,10 @@ impl Regrouper {
             return Ok(());
         }
 
-        let mut progress = self.lock().await?;
+        // The job may be comparing all albums, and a song that is due to play may await this scan.
+        let Ok(mut progress) = self.progress().await?.try_lock() else {
+            return super::regroup(&self.changes, earlier).await;
+        };
         let since = if progress.is_known { progress.done.clone() } else { earlier };
         let survey = self.survey(since).await?;
         // Only the leader's job upgrades entries.
