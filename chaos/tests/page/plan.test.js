@@ -26,3 +26,16 @@ test('PCM is fetched ahead on a fast link, and where no renditions are made', ()
   assert.deepEqual(wantedTracks([[24, 96], [], []], 10_000), ['0', '1', '2']);
   assert.deepEqual(wantedTracks([[], [], []], 300), ['0', '1', '2']);
 });
+
+test('the data saver holds less PCM than Opus, because a rendition is about to come', () => {
+  const heldSecs = (renditions, savesData) => {
+    const song = { entry: 1, track: 'a', frames: 60 * 48_000, sample_rate: 48_000, gain_mb: 0, renditions };
+    const span = { song, playing: true, position_ns: 0, from_ns: 0, until_ns: MINUTE_NS };
+    const all = wants([span], 0, (song) => choose(song, true, 10_000, 0), 10_000, savesData);
+    return Math.max(...all.map(({ toNs }) => toNs / 1e9));
+  };
+
+  assert.equal(heldSecs([], true), 6);
+  assert.equal(heldSecs([24], true), 60);
+  assert.equal(heldSecs([], false), 60);
+});

@@ -74,12 +74,14 @@ export function wants(spans, nowNs, choice, lineKbps = Infinity, savesData = fal
     isPcm && !choice(coming[0].song).isPcm && (savesData || (bytesPerSec / 125) * HEADROOM > lineKbps);
   const later = coming.slice(soon.length, soon.length + 2).filter(({ song }) => !awaitsOpus(choice(song)));
   const quick = later.filter(({ song }) => !choice(song).isPcm && QUICK_HEAD_FACTOR * song.renditions[0] <= lineKbps);
+  // PCM costs sixty times the data, so the saver takes only what keeps the sound going until a rendition comes.
+  const reserved = savesData ? soon.filter(({ song }) => !choice(song).isPcm) : soon;
   const aheadBytes = savesData ? SAVER_AHEAD_BYTES : AHEAD_BYTES;
   const aheadNs = (/** @type {Song} */ song) => (aheadBytes / choice(song).bytesPerSec) * 1e9;
   return [
     ...soon.map((of) => want(of, URGENT_NS, 'urgent')),
     ...quick.map((of) => want(of, HEAD_NS, 'start')),
-    ...soon.map((of) => want(of, RESERVE_NS, 'reserve')),
+    ...reserved.map((of) => want(of, RESERVE_NS, 'reserve')),
     ...later.filter((of) => !quick.includes(of)).map((of) => want(of, HEAD_NS, 'start')),
     ...soon.map((of) => want(of, Math.min(NEXT_NS, aheadNs(of.song)), 'upgrade')),
     ...later.map((of) => want(of, HEAD_NS, 'upgrade')),
