@@ -185,16 +185,16 @@ test('a module that fails to load leaves a retry that keeps the invite', async (
   await lee.page.close();
 });
 
-test('without a server, a command is refused at once and a view offers a retry', async () => {
+test('without a server, a command is refused at once and a view loads when the server is back', async () => {
   await server.kill();
   await ann.says('#trouble', 'No connection');
   await ann.tap('#skip');
   await ann.says('#toast', 'nothing was changed');
   await ann.tap('#tab-library');
   await ann.says('#view', 'No server is responding');
+  await ann.says('#view', 'Try again');
   await server.start();
   await ann.lacks('#trouble:not(:empty)');
-  await ann.tap('#view button', 'Try again');
   await ann.says('#view', 'No albums yet');
 });
 

@@ -2,8 +2,9 @@
 
 import { recallInTab } from '../kept.js';
 import { BASE } from '../net/base.js';
+import { UNANSWERED } from '../net/failure.js';
 import { currentPath, go, roomCode } from '../state/address.js';
-import { changed, events, hasAccount, isAdmitted, offline } from '../state/app.js';
+import { changed, events, hasAccount, isAdmitted, nodes, offline } from '../state/app.js';
 import { resume } from '../state/rooms.js';
 import { visit } from '../state/visit.js';
 import { fill, link } from '../ui/dom.js';
@@ -16,6 +17,7 @@ import { endedView, entryView, prefetchEntry } from './room/entry.js';
 
 /** The previous view stays this long, so that a quick one does not flash. */
 const LOADING_AFTER_MS = 150;
+const RECONNECT_MS = 2_000;
 
 const item = async () => (await lazy.item()).itemView;
 /** By the first segment of the path, apart from Home; cluster/api/src/calls/views.rs has the same list. @type {Map<string, () => Promise<View>>} */
@@ -108,7 +110,10 @@ export function startRoutes(outlet) {
           ? null
           : view({ signal, id: decodeURIComponent(id), query: new URLSearchParams(location.search) }),
       )
-      .catch((failure) => failed(failure, show));
+      .catch((failure) => {
+        if (failure?.code === UNANSWERED.code) whenReachable(signal, show);
+        return failed(failure, show);
+      });
     clearTimeout(slow);
     if (signal.aborted || !element) return;
     document.body.classList.toggle('framed', !element.classList.contains('bare'));
@@ -124,6 +129,23 @@ export function startRoutes(outlet) {
   document.addEventListener('click', followLink);
   startBackgroundWork();
   show();
+}
+
+/**
+ * Calls `retry` once a node answers again. It waits for an open dialog, which a new view would close.
+ * @param {AbortSignal} signal
+ * @param {() => void} retry
+ */
+function whenReachable(signal, retry) {
+  const check = async () => {
+    if (signal.aborted) return;
+    const [probe] = await Promise.allSettled([nodes.get('/web/app/icon.svg')]);
+    if (signal.aborted) return;
+
+    if (probe.status === 'fulfilled' && !document.querySelector('dialog[open]')) retry();
+    else setTimeout(check, RECONNECT_MS);
+  };
+  setTimeout(check, RECONNECT_MS);
 }
 
 /** @param {MouseEvent} event */
