@@ -9,6 +9,8 @@ mod people;
 mod rules;
 mod verb;
 
+use std::time::Duration;
+
 use clap::{CommandFactory, FromArgMatches, Parser};
 use jam_cli::Program;
 pub use jam_commands::calibrate::CalibrateArgs;
@@ -31,6 +33,7 @@ use jam_listener::options::value_sources::ValueSources;
 pub use jam_listener::options::{
     Entries, Keys, Options, RoomArg, ScreenTables, SeekTo, Server, Servers, TlsArgs, at_home,
 };
+use jam_proto::ids::EntryId;
 
 pub use self::args::{AddArgs, JoinArgs, MoveArgs, QueueArgs};
 pub use self::cluster::{BackupArgs, BackupVerb, ClusterVerb};
@@ -73,8 +76,11 @@ impl Cli {
     }
 }
 
+/// The released signature names no type of an internal crate.
+type LookUp = fn(&Options, Duration) -> Option<Vec<(EntryId, String)>>;
+
 /// Says how entries are looked up when a shell asks for them.
-pub fn complete_entries_by(queue: complete::LookUp) {
+pub fn complete_entries_by(queue: LookUp) {
     complete::parse_by(command_line::parser);
     complete::look_up_entries_by(queue);
 }
