@@ -53,6 +53,7 @@ def check(build: Build, files: list[Path], packages: list[str]) -> None:
     if not files:
         sys.exit("compat: no release has recorded signatures")
     current = facts(build, crates or build.released)
+    failed: list[str] = []
     for file in files:
         release, (version, *lines) = file.parent.name, file.read_text().splitlines()
         rows = [line.split("\t") for line in lines]
@@ -61,5 +62,9 @@ def check(build: Build, files: list[Path], packages: list[str]) -> None:
             print(*broken, sep="\n", file=sys.stderr)
             if version != rustdoc_version():
                 print(f"compat: rustdoc's format varies; confirm with RUSTUP_TOOLCHAIN={version}", file=sys.stderr)
-            sys.exit(f"compat: release {release} has the signatures above; restore them, and add new items beside them")
-        print(f"all {len(rows)} signatures of release {release} are compatible")
+            failed.append(release)
+        else:
+            print(f"all {len(rows)} signatures of release {release} are compatible")
+    if failed:
+        releases = ", ".join(failed)
+        sys.exit(f"compat: the signatures above are released ({releases}); restore them, and add new items beside them")
