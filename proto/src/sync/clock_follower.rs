@@ -42,8 +42,8 @@
 //!
 //! Listeners use [`ClockFollower`]. Nodes use the simpler [`LeaderClock`], since Raft tells them who leads, and
 //! `cluster/engine/src/time` slews the node's own clock to its estimate. Neither type has a clock, a connection or a task: readings go
-//! in, and decisions come out. So `client/src/listener/clock`, `cluster/engine/src/time` and the simulation in `cluster/tests/parts/time` run
-//! the same code.
+//! in, and decisions come out. So `client/listener/src/listener/clock`, `cluster/engine/src/time`
+//! and the simulation in `cluster/tests/parts/time` run the same code.
 //!
 //! ```
 //! use jam_proto::sync::clock_follower::{ClockFollower, LinkId, Prober};
