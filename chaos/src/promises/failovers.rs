@@ -41,6 +41,13 @@ impl Piece {
     fn position_ns(&self, at_ns: i64) -> i64 {
         self.played.start + (at_ns - self.heard.start)
     }
+
+    /// How much of the song this piece holds if it plays at the rate of `neighbour`.
+    fn played_ns_at_rate_of(&self, neighbour: &Self) -> i64 {
+        let length = |range: &Range<i64>| (range.end - range.start) as f64;
+        let rate = length(&neighbour.played) / length(&neighbour.heard);
+        (rate * length(&self.heard)).round() as i64
+    }
 }
 
 impl Playback {
@@ -68,6 +75,7 @@ impl Playback {
         ensure!(first.heard.start <= span.start + SEAM_NS_MAX, "the sound began late: {first:?}");
         ensure!(last.heard.end >= span.end - SEAM_NS_MAX, "the sound ended early: {last:?}");
 
+        extrapolate_to_seams(&mut pieces);
         for pair in pieces.windows(2) {
             check_joint(&pair[0], &pair[1], queue)
                 .with_context(|| format!("between {:?} and {:?}", pair[0], pair[1]))?;
@@ -93,6 +101,19 @@ impl Playback {
 
         ensure!(10 * compared >= 9 * self.0.len(), "the listeners did not play the same songs");
         Ok(worst_ns)
+    }
+}
+
+/// A position is read from one frame's samples, and beside a seam the resampler's ringing shifts
+/// that reading by up to half a frame on each side. So those two positions are derived from the
+/// pieces' other ends. A lost or repeated frame cannot hide in a piece, because it would end it.
+fn extrapolate_to_seams(pieces: &mut [Piece]) {
+    for index in 0..pieces.len().saturating_sub(3) {
+        let [before, last, first, after] = &mut pieces[index..index + 4] else { continue };
+        if before.song == last.song && last.song != first.song && first.song == after.song {
+            last.played.end = last.played.start + last.played_ns_at_rate_of(before);
+            first.played.start = first.played.end - first.played_ns_at_rate_of(after);
+        }
     }
 }
 
@@ -168,6 +189,18 @@ mod tests {
         let mut heard = flawless(0);
         heard[SEAM..].clone_from_slice(&flawless(FRAME_NS)[SEAM..]);
         assert!(fault(&heard).contains("jumped"), "{}", fault(&heard));
+    }
+
+    #[test]
+    fn readings_that_ring_on_both_sides_of_a_seam_are_no_jump() {
+        let mut heard = flawless(0);
+        if let Sound::Song { until_ns, .. } = &mut heard[SEAM - 1].sound {
+            *until_ns -= FRAME_NS / 2;
+        }
+        if let Sound::Song { from_ns, .. } = &mut heard[SEAM].sound {
+            *from_ns += FRAME_NS / 2;
+        }
+        Playback::check(&heard, &queue(), SPAN).expect("no jump");
     }
 
     #[test]
