@@ -151,7 +151,8 @@ pub(super) async fn list(
     output: Output,
 ) -> Result<(), Failure> {
     let mut catalog = Catalog::open(options).await?;
-    let (order, seed) = (args.order.unwrap_or_default(), rand::random());
+    let order = args.order.unwrap_or_default();
+    let seed = rand::random();
     let mut request = ListRequest { r#type: kind.to_owned(), order, seed, ..Default::default() };
     for (kind, text) in [("album", args.album), ("artist", args.artist), ("genre", args.genre)] {
         if let Some(text) = text {

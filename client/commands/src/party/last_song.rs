@@ -66,7 +66,8 @@ async fn last_song(
     cancel: bool,
     output: Output,
 ) -> Result<(), Failure> {
-    let (room, user) = (target.room.to_string(), options.user()?);
+    let room = target.room.to_string();
+    let user = options.user()?;
     let asked = wire::LastSongRequest { room, cancel, request: String::new(), user };
     let calling = once::change(
         options,

@@ -87,7 +87,8 @@ async fn save_recap(
 ) -> Result<(), Failure> {
     let songs = recap.songs.iter().filter_map(|it| it.song.as_ref());
     let ids: Vec<String> = songs.map(|it| it.id.clone()).filter(|id| !id.is_empty()).collect();
-    let (saved, left_out) = (ids.len(), recap.songs.len() - ids.len());
+    let saved = ids.len();
+    let left_out = recap.songs.len() - saved;
     if saved == 0 {
         let none = "you can play none of these songs any more; `jam recap` lists them";
         return Err(Failure::refused(ErrorCode::NoSongs, none));

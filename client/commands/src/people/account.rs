@@ -20,7 +20,8 @@ pub(super) async fn forget(
     name: &str,
     is_sure: bool,
 ) -> Result<(), Failure> {
-    let (request, name) = (ForgetRequest { who: Some(who) }, text::clean(name));
+    let request = ForgetRequest { who: Some(who) };
+    let name = text::clean(name);
     confirm(&format!("Delete {name}, and remove the name from all rooms?"), is_sure)?;
     change(options, "the deletion", async |mut node| node.forget(request.clone()).await).await?;
     let text = || format!("The cluster has forgotten {name}. Its backups keep the name.");

@@ -60,7 +60,8 @@ impl Run for MeArgs {
 }
 
 async fn rename(options: &Options, name: String) -> Result<(), Failure> {
-    let (login, request) = (login(options)?, RenameRequest { name: name.clone() });
+    let login = login(options)?;
+    let request = RenameRequest { name: name.clone() };
     change(options, "the new name", async |mut node| node.rename(request.clone()).await).await?;
     // If this fails, the name comes with the next token.
     let _ = login.rename(&name).await;
